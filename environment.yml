@@ -13,6 +13,8 @@ dependencies:
   - patchelf
   - python>=3.10
   - pyyaml
+  - pip
+  - setuptools>=70.1
   - libboost-devel=1.84
   - rocksdb=9
   - openssl=3

@@ -32,26 +32,29 @@ packages=(
 )
 development=(dpkg-dev file libgtest-dev libgmock-dev libbenchmark-dev librapidcheck-dev
   liblmdb-dev libsqlite3-dev)
+archive=(patchelf python3-pip python3-setuptools python3-wheel)
 options=("$@")
 (($#)) || options+=(--sanitizers)
 [[ " $* " != *" --tests "* ]] || options+=(--sanitizers --packaging)
 for option in "${options[@]}"; do
   case "$option" in
     --demo) development=() ;;
-    --archive) development=() && packages+=(patchelf) ;;
+    --archive) development=() && packages+=("${archive[@]}") ;;
     --release) ;;
     --compat) packages+=(python3-httpx) ;;
     --quick | --tests)
       packages+=(wrk hey "${node[@]}" zsh iproute2 openssl git nginx etcd-server etcd-client)
       packages+=(chromium chromium-driver python3-selenium)
-      packages+=(python3-httpx python3-pip python3-setuptools python3-wheel python3-venv)
+      packages+=(python3-httpx python3-pip python3-setuptools python3-wheel)
       packages+=(gunicorn python3-uvicorn)
       ;;
     --sanitizers) packages+=(clang-19 libclang-rt-19-dev llvm-19) ;;
     --lint)
       packages+=(clang-19 clang-format-19 clang-tidy-19 shellcheck flake8 mypy "${node[@]}" git)
       ;;
-    --packaging) packages+=(doxygen debootstrap git locales patchelf "$promtool") ;;
+    --packaging)
+      packages+=(doxygen debootstrap git locales python3-venv "${archive[@]}" "$promtool")
+      ;;
     -h | --help) sed -n '2,14s/^# \{0,1\}//p' "$0"; exit 0 ;;
     *) echo "error: unknown option $option; see scripts/install-deps.sh --help" >&2; exit 2 ;;
   esac

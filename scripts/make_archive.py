@@ -10,6 +10,7 @@ import tempfile
 from pathlib import Path
 
 SOURCE = Path(__file__).resolve().parents[1]
+SYSTEM = Path("/usr")
 COMPONENTS = ("decree_server", "decree_tools", "decree_c", "decree_c_dev")
 GLIBC = re.compile(r"(lib(c|m|mvec|dl|rt|pthread|resolv|util)\.so|ld-linux)")
 # A process must have only one copy of these, so they keep their names.
@@ -31,7 +32,7 @@ def dependencies(binaries: list[Path]) -> dict[str, Path]:
             if not GLIBC.match(Path(name).name)}
 
 
-def bundle(root: Path, libraries: dict[str, Path]) -> list[Path]:
+def bundle(root: Path, prefix: Path, libraries: dict[str, Path]) -> list[Path]:
     """Copies the libraries in, and points every binary to them. Returns all binaries."""
     # Under its own name, our OpenSSL or zlib would replace the system's for everything that a
     # program loads after libdecree.
@@ -40,7 +41,7 @@ def bundle(root: Path, libraries: dict[str, Path]) -> list[Path]:
     search_paths = {program: "$ORIGIN/../lib/decree" for program in (root / "bin").iterdir()}
     # For the same reason, the newer C++ runtime goes first. A system with Debian's glibc has at
     # least Debian's runtime, whereas conda's is usually newer than the system's.
-    system = "/usr/$LIB:" if libraries[RUNTIME[0]].is_relative_to("/usr/lib") else ""
+    system = "/usr/$LIB:" if prefix == SYSTEM else ""
     search_paths[(root / "lib/libdecree.so").resolve()] = system + "$ORIGIN/decree"
     run("strip", *search_paths)
     (root / "lib/decree").mkdir()
@@ -62,7 +63,6 @@ def copy_debian_licences(files: list[Path], target: Path) -> None:
         # dpkg knows some files of /usr/lib as /lib.
         package = run("dpkg-query", "--search", "*" + str(file).removeprefix("/usr")).split(":")[0]
         shutil.copyfile(f"/usr/share/doc/{package}/copyright", target / package)
-    shutil.copytree("/usr/share/common-licenses", target / "common-licenses")
 
 
 def copy_conda_licences(prefix: Path, files: list[Path], target: Path) -> None:
@@ -85,13 +85,23 @@ def copy_conda_licences(prefix: Path, files: list[Path], target: Path) -> None:
         sys.exit(f"error: no conda package holds {min(wanted)}; delete build/ and try again")
 
 
-def copy_licences(libraries: dict[str, Path], target: Path) -> None:
+def copy_licences(prefix: Path, libraries: dict[str, Path], target: Path) -> None:
     target.mkdir(parents=True)
-    prefix = libraries[RUNTIME[0]].parents[1]
-    if (prefix / "conda-meta").is_dir():
-        copy_conda_licences(prefix, [*libraries.values(), *(prefix / h for h in HEADERS)], target)
+    if (common := Path("/usr/share/common-licenses")).is_dir():  # the packages refer to these
+        shutil.copytree(common, target / common.name)
+    files = [*libraries.values(), *(prefix / header for header in HEADERS)]
+    if prefix == SYSTEM:
+        copy_debian_licences(files, target)
     else:
-        copy_debian_licences([*libraries.values(), *(Path("/usr", h) for h in HEADERS)], target)
+        copy_conda_licences(prefix, files, target)
+
+
+def build_wheel(python: Path, work: Path, target: Path) -> None:
+    # From a copy, because setuptools writes into the source.
+    shutil.copytree(SOURCE / "client/python", work,
+                    ignore=shutil.ignore_patterns("build", "*.egg-info"))
+    run(python, "-m", "pip", "--disable-pip-version-check", "wheel", "--no-index", "--no-deps",
+        "--no-build-isolation", "--wheel-dir", target, work)
 
 
 def oldest_glibc(binaries: list[Path]) -> str:
@@ -104,6 +114,9 @@ def main(build: Path, output: Path) -> None:
     if not library.exists():
         sys.exit(f"error: {library} is missing; it needs RocksDB as a shared library")
     libraries = dependencies([build / "decreed", build / "decree", library])
+    prefix = libraries[RUNTIME[0]].parents[1]  # where the packages are installed
+    if not (prefix / "conda-meta").is_dir():
+        prefix = SYSTEM
     cache = (build / "CMakeCache.txt").read_text()
     [version] = re.findall(r"CMAKE_PROJECT_VERSION:STATIC=(.+)", cache)
     name = f"decree-{version}-linux-{platform.machine()}"
@@ -113,11 +126,11 @@ def main(build: Path, output: Path) -> None:
             run("cmake", "--install", build, "--prefix", root, "--component", component)
         for config in build.glob("decreeConfig*.cmake"):
             shutil.copy(config, root / "lib/cmake/decree")
-        glibc = oldest_glibc(bundle(root, libraries))
+        glibc = oldest_glibc(bundle(root, prefix, libraries))
         shutil.copy(SOURCE / "LICENSE", root)
-        copy_licences(libraries, root / "share/licenses")
-        shutil.copytree(SOURCE / "client/python", root / "share/python",
-                        ignore=shutil.ignore_patterns("__pycache__", "build", "*.egg-info"))
+        copy_licences(prefix, libraries, root / "share/licenses")
+        shutil.copytree(SOURCE / "docs", root / "share/doc/decree")
+        build_wheel(prefix / "bin/python3", Path(work, "python"), root / "share")
         archive = Path(work, f"{name}.tar.gz")
         run("tar", "--owner=0", "--group=0", "--mode=u+w,go+rX,go-w", "-czf", archive,
             "-C", work, name)

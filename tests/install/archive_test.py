@@ -60,6 +60,19 @@ class ArchiveTest(unittest.TestCase):
         maps = output(sys.executable, "-c", code, self.prefix / "lib/libdecree.so.1")
         self.assertEqual(len(set(re.findall(r"/\S+/libssl\S+", maps))), 2)
 
+    def test_the_manuals_commands_unpack_it_and_install_the_python_package(self):
+        def block(page, word):
+            blocks = re.findall(r"(?ms)^```sh\n(.*?)^```", (SOURCE / "docs" / page).read_text())
+            return next(text for text in blocks if word in text)
+
+        (self.root / "user").mkdir()
+        (self.root / "user/dist").symlink_to(self.root)
+        script = block("installation.md", "tar ") + block("python.md", "pip ")
+        script += ".venv/bin/python -c 'import decree; print(decree.Client.__name__)'"
+        printed = output("env", "-C", self.root / "user", "PIP_NO_INDEX=1", "bash", "-ec",
+                         script.replace("x86_64", os.uname().machine))
+        self.assertEqual(printed.split()[-1], "Client")
+
     def test_cmake_finds_the_c_library(self):
         build = self.root / "examples"
         output("cmake", "-S", SOURCE / "client/examples/c", "-B", build, "-G", "Ninja",
