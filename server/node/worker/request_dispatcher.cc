@@ -151,10 +151,15 @@ void RequestDispatcher::HandleWrite(RpcRequest&& request, WriteReply&& reply) {
 
 template <Method kMethod>
 void RequestDispatcher::Handle(const RpcRequest& request, RpcReply&& reply) {
+  constexpr bool kNeedsReplica = TraitsOf(kMethod).executor == MethodTraits::Executor::kRange ||
+                                 kMethod == Method::kChangeMembers ||
+                                 kMethod == Method::kSnapshotOpen;
+  const auto host = kNeedsReplica ? HostFor(request.shard, reply) : nullptr;
+  if (kNeedsReplica && !host) return;
   if constexpr (kMethod == Method::kBackupSlot) {
-    if (const auto host = HostFor(request.shard, reply)) host->ReadSlot(std::move(reply));
+    host->ReadSlot(std::move(reply));
   } else if constexpr (kMethod == Method::kScanShards) {
-    if (HostFor(request.shard, reply)) ScanShards(node_, request, std::move(reply));
+    ScanShards(node_, request, std::move(reply));
   } else if (auto body = DecodeRequest<kMethod>(request); !body) {
     reply(Reject(Errc::kInvalidArgument, "malformed request body"));
   } else if constexpr (kMethod == Method::kReplicaStatus) {
@@ -171,39 +176,38 @@ void RequestDispatcher::Handle(const RpcRequest& request, RpcReply&& reply) {
     (kMethod == Method::kBackupClose ? services_.backups : services_.snapshots).Close(body->id);
     reply(RpcResponse{});
   } else {
-    HandleAtReplica<kMethod>(request, *std::move(body), std::move(reply));
+    static_assert(kNeedsReplica, "the method has no handler");
+    HandleAtReplica<kMethod>(*host, request, *std::move(body), std::move(reply));
   }
 }
 
 template <Method kMethod>
-void RequestDispatcher::HandleAtReplica(const RpcRequest& request, RequestOf<kMethod> body,
-                                        RpcReply&& reply) {
-  const auto host = HostFor(request.shard, reply);
-  if (!host) return;
+void RequestDispatcher::HandleAtReplica(ShardHost& host, const RpcRequest& request,
+                                        RequestOf<kMethod> body, RpcReply&& reply) {
   if constexpr (TraitsOf(kMethod).load == MethodTraits::Load::kGet) {
     const Status check =
         CheckRequest(body, request.shard, worker_.router().map().get(), *request.depth);
     if (!Passes(check, reply)) return;
   }
   if constexpr (kMethod == Method::kRead) {
-    host->Read(std::move(body), std::move(reply), TimeoutOf(request));
+    host.Read(std::move(body), std::move(reply), TimeoutOf(request));
   } else if constexpr (kMethod == Method::kReadMany) {
-    host->ReadMany(std::move(body), std::move(reply), TimeoutOf(request));
+    host.ReadMany(std::move(body), std::move(reply), TimeoutOf(request));
   } else if constexpr (kMethod == Method::kReadBatch) {
-    host->ReadBatch(std::move(body), std::move(reply), TimeoutOf(request));
+    host.ReadBatch(std::move(body), std::move(reply), TimeoutOf(request));
   } else if constexpr (kMethod == Method::kScan) {
-    if (Passes(CheckLimits(body), reply)) host->Scan(std::move(body), std::move(reply));
+    if (Passes(CheckLimits(body), reply)) host.Scan(std::move(body), std::move(reply));
   } else if constexpr (kMethod == Method::kWatch) {
     if (!Passes(CheckLimits(body), reply)) return;
     // A released client passes on a cursor that it got over HTTP as it is.
     if (body.from == WatchFrom::kTime) body.position = TimeOfCursor(body.position, node_.cluster());
-    host->Watch(std::move(body), std::move(reply));
+    host.Watch(std::move(body), std::move(reply));
   } else if constexpr (kMethod == Method::kBackupOpen) {
     if (request.shard == kPlacementShard) return reply(Reject(Errc::kInvalidArgument));
-    services_.backups.Lend(*host, body, worker_, std::move(reply));
+    services_.backups.Lend(host, body, worker_, std::move(reply));
   } else if constexpr (kMethod == Method::kChangeMembers) {
     if (body.kind != ChangeKind::kDeliverSplit) {
-      return host->Change(std::move(body), std::move(reply));
+      return host.Change(std::move(body), std::move(reply));
     }
     if (const auto twin = worker_.Find({request.shard, body.member.id})) twin->DeliverSplit(body);
     reply(RpcResponse{});
