@@ -357,6 +357,8 @@ void AddImportCommand(CLI::App& app, Context& context) {
   auto* command = app.add_subcommand("import", kImportHelp);
   command->add_option("FILE", args->file, "Input file. Use - for standard input.")->required();
   input::AddInputFlags(*command, args->input);
+  command->add_option("--prefix", args->input.key_prefix, "Put this text before every key.")
+      ->type_name("PREFIX");
   auto* dry_run = command->add_flag("--dry-run", args->dry_run,
                                     "Check FILE and show its first records, without a cluster.");
   command->add_option("--in-flight", args->in_flight, "Maximum number of records being written.")

@@ -63,7 +63,6 @@ void AddInputFlags(CLI::App& command, InputOptions& options) {
   AddChoice<std::optional<std::chrono::milliseconds>>(
       command, "--ttl-unit", "Unit of a ttl that is a bare number.", options.ttl_unit,
       {{"s", std::chrono::seconds(1)}, {"ms", std::chrono::milliseconds(1)}});
-  command.add_option("--prefix", options.key_prefix, "Put this text before every key.");
   command.add_option("--skip", options.skip, "Skip the first N lines.");
 }
 
