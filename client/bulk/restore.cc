@@ -319,7 +319,7 @@ Result<RestoreReport> Restore(const RestoreRequest& request, const Backup& backu
   const auto shards = db.ShardCount({request.timeout});
   if (!shards) return shards.error();
   RestoreRun run(request, backup, db, *shards);
-  if (Status whole = run.Verify(); !whole) return whole.error();
+  if (const Status whole = run.Verify(); !whole) return whole.error();
   // Verifying can take long enough for another restore to finish.
   if (const Status empty = CheckRestoreTarget(request, db); !empty) {
     return empty.error() == Errc::kPreconditionFailed ? AnotherWriter() : empty.error();
