@@ -8,7 +8,7 @@ releases=(0.1.0 0.2.0 0.3.0 0.4.0)
 declare -A release_commits=([0.1.0]=ae61a56 [0.2.0]=01cc902 [0.3.0]=ecbd70d [0.4.0]=ee4838d0)
 # Shared by all checkouts: builds of the releases, and results of the linters.
 # shellcheck disable=SC2034
-cache_directory=${XDG_CACHE_HOME:-$HOME/.cache}/decree
+cache_directory=${XDG_CACHE_HOME:-~/.cache}/decree
 
 phase_number=0
 phase_started=0
