@@ -1,7 +1,7 @@
-// decree-bench-range URI SECONDS WORKERS get|scan
+// decree-bench-range URI SECONDS WORKERS get|scan|untagged
 //
 // Each worker has ten keys under a tag of its own. Its transactions get one of them, or scan all,
-// and write one. Prints the transactions that committed.
+// and write one. Prints the transactions that committed. `untagged` scans keys without a tag.
 #include <future>
 #include <iostream>
 #include <string>
@@ -39,8 +39,10 @@ int Run(const std::vector<std::string>& arguments) {
   const std::chrono::seconds time(std::stoi(arguments.at(2)));
   std::vector<std::future<int>> workers(std::stoul(arguments.at(3)));
   for (std::size_t i = 0; i < workers.size(); ++i) {
-    workers[i] = std::async(std::launch::async, Transact, std::cref(db),
-                            "{range" + std::to_string(i) + "}/", arguments.at(4) == "scan", time);
+    const std::string name = "range" + std::to_string(i);
+    const std::string prefix = arguments.at(4) == "untagged" ? name + "/" : "{" + name + "}/";
+    workers[i] = std::async(std::launch::async, Transact, std::cref(db), prefix,
+                            arguments.at(4) != "get", time);
   }
   int commits = 0;
   for (std::future<int>& worker : workers) commits += worker.get();
@@ -54,7 +56,8 @@ int main(int argc, char** argv) {
     std::cout << Run({argv, argv + argc}) << '\n';
     return 0;
   } catch (const std::exception& error) {
-    std::cerr << "usage: decree-bench-range URI SECONDS WORKERS get|scan: " << error.what() << '\n';
+    std::cerr << "usage: decree-bench-range URI SECONDS WORKERS get|scan|untagged: " << error.what()
+              << '\n';
     return 2;
   }
 }
