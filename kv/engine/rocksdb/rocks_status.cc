@@ -6,7 +6,7 @@
 namespace decree::store {
 namespace {
 
-// Without the two checksums of a damaged block: they help nobody, and depend on the random ids that
+// Without the two checksums of a damaged block: they are of no use, and depend on random ids that
 // RocksDB puts into its files.
 std::string TextOf(const rocksdb::Status& status) {
   std::string text = status.ToString();
