@@ -50,7 +50,7 @@ for option in "${options[@]}"; do
       ;;
     --sanitizers) packages+=(clang-19 libclang-rt-19-dev llvm-19) ;;
     --lint)
-      packages+=(clang-19 clang-format-19 clang-tidy-19 shellcheck flake8 mypy "${node[@]}" git)
+      packages+=(clang-19 clang-format-19 clang-tidy-22 shellcheck flake8 mypy "${node[@]}" git)
       ;;
     --packaging)
       packages+=(doxygen debootstrap git locales python3-venv "${archive[@]}" "$promtool")

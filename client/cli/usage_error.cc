@@ -18,8 +18,9 @@ constexpr std::pair<std::string_view, std::string_view> kCommandSynonyms[] = {
     {"info", "status"}, {"member", "node"}, {"incr", "add"},    {"expire", "touch"}};
 
 const CLI::App& InnermostCommand(const CLI::App& app) {
-  const std::vector<CLI::App*> parsed = app.get_subcommands();
-  return parsed.empty() ? app : InnermostCommand(*parsed.front());
+  const CLI::App* command = &app;
+  while (!command->get_subcommands().empty()) command = command->get_subcommands().front();
+  return *command;
 }
 
 std::string HelpHint(const CommandWords& command, const std::string& suggestion = {}) {

@@ -146,7 +146,7 @@ Lock::Lock(std::shared_ptr<detail::LockHolder> holder) : holder_(std::move(holde
 
 Lock::Lock(Lock&& other) noexcept = default;
 
-Lock& Lock::operator=(Lock&& other) noexcept {
+Lock& Lock::operator=(Lock&& other) noexcept {  // NOLINT(bugprone-exception-escape): as in ~Lock
   if (this != &other) {
     (void)Release();
     holder_ = std::move(other.holder_);
@@ -154,6 +154,7 @@ Lock& Lock::operator=(Lock&& other) noexcept {
   return *this;
 }
 
+// NOLINTNEXTLINE(bugprone-exception-escape): shared_from_this cannot fail while holder_ owns it
 Lock::~Lock() { (void)Release(); }
 
 bool Lock::held() const { return holder_ && holder_->held(); }

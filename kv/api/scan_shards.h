@@ -40,9 +40,9 @@ struct ScanOrder {
   bool Precedes(std::string_view from, std::string_view cut) const {
     return from.empty() || cut.empty() || Less(from, cut);
   }
-  // Of two positions to start from.
+  // Of two positions to start from. Like std::max, it returns a reference to an argument.
   const std::string& Later(const std::string& a, const std::string& b) const {
-    return a.empty() || (!b.empty() && Less(a, b)) ? b : a;
+    return a.empty() || (!b.empty() && Less(a, b)) ? b : a;  // NOLINT(*-const-ref-from-parameter)
   }
 };
 

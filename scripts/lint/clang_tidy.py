@@ -3,7 +3,7 @@
 
 Usage: clang_tidy.py BUILD_DIRECTORY CACHE_DIRECTORY JOBS FILE...
 
-Most of clang-tidy's time goes into system headers, so the files that the build compiles in one
+Much of clang-tidy's time goes into parsing headers, so the files that the build compiles in one
 bundle are checked together. A bundle is skipped if it passed before, in any checkout, with the same
 sources, included files, flags, configuration and version of clang-tidy.
 
@@ -77,7 +77,7 @@ def check_options(unit: Unit) -> list[str]:
 
 def cache_key(unit: Unit, inputs: set[Path], reported: list[Path]) -> str:
     """Leaves out the checkout's location, so that checkouts share results."""
-    version = subprocess.check_output(["clang-tidy-19", "--version"], text=True)
+    version = subprocess.check_output(["clang-tidy-22", "--version"], text=True)
     contents = sorted((str(path).replace(str(ROOT), ""), content_hash(path))
                       for path in inputs | {ROOT / ".clang-tidy", Path(__file__).resolve()})
     text = repr((version, unit, check_options(unit), reported, contents)).replace(str(ROOT), "")
@@ -95,7 +95,7 @@ def check(unit: Unit, inputs: set[Path], files: set[Path], cache: Path) -> bool:
         main_file = Path(folder) / "UnifiedSource.cc"
         main_file.write_text(bundle_text(unit))
         result = subprocess.run(
-            ["clang-tidy-19", "--quiet", "--warnings-as-errors=*", "--header-filter=.*",
+            ["clang-tidy-22", "--quiet", "--warnings-as-errors=*", "--header-filter=.*",
              f"--config-file={ROOT / '.clang-tidy'}", f"--line-filter={line_filter}", main_file,
              *check_options(unit), "--", *unit.flags],
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)

@@ -79,6 +79,6 @@ int main(int argc, char** argv) {
   }
   StartLoad(client);
   if (name != "close") StartLoad(store);
-  Write(std::atoi(argv[2]));
+  Write(static_cast<int>(std::strtol(argv[2], nullptr, 10)));
   if (name == "thread") std::thread([] { std::exit(0); }).join();  // NOLINT(concurrency-mt-unsafe)
 }

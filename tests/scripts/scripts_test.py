@@ -70,7 +70,7 @@ class LintCacheTest(InDirectory):
                            "compile_commands.json": "[]"}.items():
             (root / name).write_text(text)
         write_program(root / "clang++-19", f"echo a.o: {root}/a.cc {root}/a.h")
-        write_program(root / "clang-tidy-19",
+        write_program(root / "clang-tidy-22",
                       f'[ "$1" != --version ] || exec echo {version}; echo "$@"; exit {status}')
         done = subprocess.run(
             [sys.executable, "scripts/lint/clang_tidy.py", ".", self.root / "cache", "1", source],

@@ -183,7 +183,7 @@ void RequestDispatcher::Handle(const RpcRequest& request, RpcReply&& reply) {
 
 template <Method kMethod>
 void RequestDispatcher::HandleAtReplica(ShardHost& host, const RpcRequest& request,
-                                        RequestOf<kMethod> body, RpcReply&& reply) {
+                                        RequestOf<kMethod>&& body, RpcReply&& reply) {
   if constexpr (TraitsOf(kMethod).load == MethodTraits::Load::kGet) {
     const Status check =
         CheckRequest(body, request.shard, worker_.router().map().get(), *request.depth);

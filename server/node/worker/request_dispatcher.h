@@ -44,7 +44,7 @@ class RequestDispatcher {
   template <Method kMethod>
   void Handle(const RpcRequest& request, RpcReply&& reply);
   template <Method kMethod>
-  void HandleAtReplica(ShardHost& host, const RpcRequest& request, RequestOf<kMethod> body,
+  void HandleAtReplica(ShardHost& host, const RpcRequest& request, RequestOf<kMethod>&& body,
                        RpcReply&& reply);
   void HandleStatus(const StatusRequest& status, const RpcReply& reply);
   void HandleCompact(const CompactRequest& compact, const RpcReply& reply);
