@@ -36,6 +36,16 @@ build_jobs() {
   echo $((cores < fitting ? cores : fitting))
 }
 
+# with_fast_malloc COMMAND...: for compilers. Huge pages save page faults, which are slow in virtual
+# machines, and mimalloc saves clang another tenth of its time.
+with_fast_malloc() {
+  local preload="${LD_PRELOAD:-} libmimalloc.so.2"
+  # The loader only warns about a library that it cannot find.
+  [[ -z $(env LD_PRELOAD="$preload" true 2>&1) ]] || preload=${LD_PRELOAD:-}
+  GLIBC_TUNABLES=glibc.malloc.hugetlb=1 MIMALLOC_LARGE_OS_PAGES=1 MIMALLOC_SHOW_ERRORS=0 \
+    LD_PRELOAD=$preload "$@"
+}
+
 # configure_and_build PRESET DIRECTORY [-DOPTION=VALUE...] [TARGET...]
 configure_and_build() {
   local preset=$1 directory=$2
@@ -52,9 +62,7 @@ configure_and_build() {
     return 1
   fi
   rm -f "$log"
-  # Huge pages for the compiler's heap save page faults, which are slow in virtual machines.
-  GLIBC_TUNABLES=glibc.malloc.hugetlb=1 NINJA_STATUS='[%f/%t %e s] ' \
-    ninja -C "$directory" -j "$(build_jobs)" "$@"
+  NINJA_STATUS='[%f/%t %e s] ' with_fast_malloc ninja -C "$directory" -j "$(build_jobs)" "$@"
 }
 
 require_commit() {

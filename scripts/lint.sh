@@ -33,8 +33,7 @@ lint() {
 
 clang_tidy() {
   cmake --preset clang -B build-lint -DDECREE_UNITY=ON >/dev/null || return
-  GLIBC_TUNABLES=glibc.malloc.hugetlb=1 \
-    python3 -B scripts/lint/clang_tidy.py build-lint "$cache_directory/clang-tidy" \
+  with_fast_malloc python3 -B scripts/lint/clang_tidy.py build-lint "$cache_directory/clang-tidy" \
     "$(build_jobs)" "$@"
 }
 

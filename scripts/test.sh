@@ -67,7 +67,7 @@ check_model() {
 packages() { step "packages" "2 min the first time" scripts/install-deps.sh "$@"; }
 
 # build PRESET DIRECTORY [TARGET...]
-build() { step "$1 build" "5-15 min the first time, on 2 cores" configure_and_build "$@"; }
+build() { step "$1 build" "5-20 min the first time, on 2 cores" configure_and_build "$@"; }
 
 stage_compat() {
   local release
@@ -81,15 +81,15 @@ stage_compat() {
 
 # The shares leave out what only repeats the release build's tests; --asan and --tsan run it.
 stage_asan-share() {
-  build asan build-asan asan_share
-  step "fuzzers, 3 s each" "30 s" tests/fuzz/run.sh build-asan 3
-  step "a share of the tests under ASan and UBSan" "3 min" run_tests build-asan 5 \
+  build asan-share build-asan-share asan_share
+  step "fuzzers, 3 s each" "30 s" tests/fuzz/run.sh build-asan-share 3
+  step "a share of the tests under ASan and UBSan" "5-9 min" run_tests build-asan-share 5 \
     -E '^((cluster|cluster_alone|demo|model|model_bugs)_test|sim_command_line)$' "$@"
 }
 
 stage_tsan-share() {
   build tsan build-tsan with_threads
-  step "threaded tests under the thread sanitizer" "4 min" \
+  step "threaded tests under the thread sanitizer" "4-8 min" \
     run_tests build-tsan 5 -L '^threads$' -E '^cluster_test$' "$@"
 }
 
@@ -115,8 +115,8 @@ case $mode in
       build release build quick_tests
       set -- -LE '^(ci|packaging|slow)$' "$@"
     fi
-    step "40 fresh simulator seeds" "10 s" run_seeds 40 --summary
-    step "tests" "4 min" run_tests build 15 "$@"
+    step "40 fresh simulator seeds" "40 s" run_seeds 40 --summary
+    step "tests" "4-8 min" run_tests build 15 "$@"
     ;;
   compat)
     packages --compat
@@ -137,7 +137,7 @@ case $mode in
   release)  # debian_test and image_test need the network and root.
     packages --quick --packaging
     build release build
-    step "300 fresh simulator seeds" "1 min" run_seeds 300 --summary
+    step "300 fresh simulator seeds" "5 min" run_seeds 300 --summary
     step "tests" "12 min" run_tests build 100 -E '^(debian|image)_test$' "$@"
     ;;
   asan | tsan | asan-share | tsan-share)
@@ -153,7 +153,7 @@ case $mode in
     packages --tests
     build release build
     # Fewer seeds miss the rarest coverage marks.
-    step "20,000 fresh simulator seeds" "60 min" run_seeds 20000 --require-marks
+    step "20,000 fresh simulator seeds" "5 hours" run_seeds 20000 --require-marks
     step "model checker" "15 min" check_model
     step "tests" "15 min" run_tests build 100 "$@"
     DECREE_ANALYZE_TESTS=1 step "linters, with the analyzer on tests" "20 min" scripts/lint.sh

@@ -54,6 +54,16 @@ if(DECREE_SANITIZE)
   target_compile_options(decree_flags INTERFACE "$<BUILD_INTERFACE:${sanitize}>"
     $<BUILD_INTERFACE:-fno-sanitize-recover=undefined> $<BUILD_INTERFACE:-fno-omit-frame-pointer>)
   target_link_options(decree_flags INTERFACE "$<BUILD_INTERFACE:${sanitize}>")
+  # LLVM's fast instruction selector saves a seventh of the compile time.
+  target_compile_options(decree_warnings INTERFACE
+    "$<$<CXX_COMPILER_ID:Clang>:SHELL:-mllvm -fast-isel>")
+endif()
+if(DECREE_SANITIZE_SHARE)
+  # A call for each comparison guides long fuzzing runs, but slows every test of the same build.
+  # ccache knows the list's flag only by its old name, and a relative path lets checkouts share.
+  file(RELATIVE_PATH ignored ${CMAKE_BINARY_DIR} ${DECREE_SOURCE_DIR}/tests/ubsan_share.ignore)
+  target_compile_options(decree_warnings INTERFACE -fsanitize-blacklist=${ignored}
+    -fno-sanitize-coverage=trace-cmp,indirect-calls,stack-depth)
 endif()
 # The same seed is the same run on every processor, whether or not it multiplies and adds in one.
 target_compile_options(decree_warnings INTERFACE -ffp-contract=off)
