@@ -83,7 +83,7 @@ stage_compat() {
 stage_asan-share() {
   build asan-share build-asan-share asan_share
   step "fuzzers, 3 s each" "30 s" tests/fuzz/run.sh build-asan-share 3
-  step "a share of the tests under ASan and UBSan" "5-9 min" run_tests build-asan-share 5 \
+  step "a share of the tests under ASan and UBSan" "12 min" run_tests build-asan-share 5 \
     -E '^((cluster|cluster_alone|demo|model|model_bugs)_test|sim_command_line)$' "$@"
 }
 
