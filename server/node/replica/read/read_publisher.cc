@@ -30,8 +30,10 @@ bool LocksARange(const txn::Intent& intent) {
 void ReadPublisher::Publish() {
   if (kv_ == nullptr || context_.closed()) return;
   const store::MachineFacts& facts = kv_->facts();
-  // A learner may lag without limit, and a twin still has its parent's rows.
-  if (!facts.config.IsVoter(context_.key().replica)) return Withdraw();
+  // A learner may lag without limit, and a twin still has its parent's rows. Voters change only
+  // with the epoch, and the search would cost every pass a cache miss.
+  const bool known_voter = state_.epoch && state_.epoch == facts.config.epoch;
+  if (!known_voter && !facts.config.IsVoter(context_.key().replica)) return Withdraw();
   state_.rows_version = state_.rows->version();
   state_.epoch = facts.config.epoch;
   state_.range = facts.split.range;
