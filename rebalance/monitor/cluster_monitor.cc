@@ -90,6 +90,16 @@ std::uint64_t EventLoopLagUs(const std::map<NodeId, ReceivedReport>& reports, No
   return lag == latencies.end() ? 0 : std::max(lag->second, kUsualUs) - kUsualUs;
 }
 
+// Comparing replicas writes to the log of an idle shard, which is no reason to plan again.
+bool SameExceptForHousekeeping(ReplicaReport before, const ReplicaReport& after) {
+  before.applied = after.applied;
+  if (before.vitals && after.vitals) {
+    before.vitals->file_bytes = after.vitals->file_bytes;
+    before.vitals->unflushed_bytes = after.vitals->unflushed_bytes;
+  }
+  return before == after;
+}
+
 }  // namespace
 
 ClusterMonitor::Receipt ClusterMonitor::OnReport(const PlacementState& state, NodeReport report,
@@ -106,8 +116,11 @@ ClusterMonitor::Receipt ClusterMonitor::OnReport(const PlacementState& state, No
   }
   ReceivedReport& received = reports_[node];
   receipt.replicas_changed = received.report.replicas != report.replicas;
-  if (receipt.replicas_changed) RememberLeaders(received);
-  changed_ = changed_ || receipt.replicas_changed;
+  if (receipt.replicas_changed) {
+    RememberLeaders(received);
+    if (!std::ranges::equal(received.report.replicas, report.replicas, SameExceptForHousekeeping))
+      changed_ = true;
+  }
   health_.OnReport(node);
   loads_.OnReport(report, now);
   received = {std::move(report), now};

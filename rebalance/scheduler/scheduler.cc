@@ -8,7 +8,6 @@ namespace decree::rebalance {
 namespace {
 
 constexpr Duration kReplanEvery = 1s;
-constexpr Duration kReplanIdleEvery = 10s;
 constexpr std::size_t kPlanLimit = 256;
 // Of a plan that is shown: it may be approved, by a single decree of far less than 1 MiB.
 constexpr std::size_t kShownMoves = 5'000;
@@ -24,6 +23,11 @@ constexpr Duration kPlacedFor = 10min;
 
 // So that leaderships are spread in a quarter of a minute, however many shards there are.
 int TransfersATime(std::size_t shards) { return std::max(4, static_cast<int>(shards / 16)); }
+
+// The cost of a plan grows with the shards. A request, a decree or a fault ends the wait early.
+Duration IdleReplanInterval(const PlacementState& state) {
+  return std::clamp<Duration>(30ms * std::ssize(state.shards()), 10s, 60s);
+}
 
 // Also tells the planner of them.
 SplitAdvice AdviseSplits(const SplitPlanner& splits, ClusterView& view) {
@@ -45,7 +49,7 @@ bool Scheduler::IsDue(const PlacementState& state, Instant now) const {
   if (proposing_ > 0) return false;
   if (planned_for_ != VersionOf(state) || planned_at_.ns == 0) return true;
   const bool idle = idle_since_ == state.decrees().rbegin()->first && state.Steady();
-  return now - planned_at_ >= (idle ? kReplanIdleEvery : kReplanEvery);
+  return now - planned_at_ >= (idle ? IdleReplanInterval(state) : kReplanEvery);
 }
 
 void Scheduler::Annotate(ClusterView& view, Instant now) const {

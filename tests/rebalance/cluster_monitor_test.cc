@@ -53,6 +53,23 @@ class ClusterMonitorTest : public testing::Test {
   ClusterMonitor monitor_{{}, now_};
 };
 
+TEST_F(ClusterMonitorTest, HousekeepingOfAnIdleShardIsNoChange) {
+  const auto changed = [this] {
+    Run(1s);
+    return monitor_.TakeChanged();
+  };
+  EXPECT_TRUE(changed());
+  Replica(1).applied = Slot{7};
+  Replica(2).vitals = ReplicaVitals{.file_bytes = 900, .unflushed_bytes = 100};
+  EXPECT_FALSE(changed());
+  Replica(1).bytes = 1;
+  EXPECT_TRUE(changed());
+  Replica(2).ops_per_s = 1;
+  EXPECT_TRUE(changed());
+  Replica(3).behind = true;
+  EXPECT_TRUE(changed());
+}
+
 TEST_F(ClusterMonitorTest, AVoterIsUsableOnlyIfItCanVoteNow) {
   const NodeReport healthy = reports_[3];
   EXPECT_EQ(Margin(), 1);

@@ -11,7 +11,14 @@ namespace decree::node {
 
 void MergeReplicas(std::vector<ReplicaReport>& list, const std::vector<ReplicaReport>& changed,
                    const std::vector<ReplicaKey>& removed) {
-  if (changed.empty() && removed.empty()) return;
+  const auto replace = [&list](const ReplicaReport& replica) {
+    const auto known = std::ranges::lower_bound(list, replica.key, {}, &ReplicaReport::key);
+    if (known == list.end() || known->key != replica.key) return false;
+    *known = replica;
+    return true;
+  };
+  // Replicas rarely come or go, and only then is the whole list copied.
+  if (removed.empty() && std::ranges::all_of(changed, replace)) return;
   std::vector<ReplicaReport> merged;
   merged.reserve(list.size() + changed.size());
   // Of two equal keys, set_union takes the one from its first range.

@@ -175,6 +175,14 @@ TEST_F(SleepingHostTest, ALeaderThatTakesNoWritesWakesUpToGiveUpItsShard) {
   EXPECT_EQ(Verdict(cluster_.Put("k", "v")).code, Errc::kOk);
 }
 
+TEST(ShardHostTest, ComparingReplicasCountsAsNoLoad) {
+  HostCluster cluster(3);
+  cluster.OpenVoters(3);
+  Verdict(cluster.Put("k", "v"));
+  Verdict(cluster.Write({.kind = CommandKind::kMark}));
+  EXPECT_EQ(cluster.AwaitLeader()->operations(), 1u);
+}
+
 TEST(ShardHostTest, ARestartDoesNotDigestOldMarksAgain) {
   HostCluster cluster(3);
   cluster.OpenVoters(3);

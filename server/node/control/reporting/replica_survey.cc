@@ -33,7 +33,7 @@ ReplicaSurvey::Changes ReplicaSurvey::Take(Worker& worker) {
 
 // Flushes and compactions change the size of a replica without an event.
 void ReplicaSurvey::AddNextInTurn(std::vector<ReplicaKey>& keys) {
-  constexpr std::size_t kPerReport = 32;
+  constexpr std::size_t kPerReport = 8;
   auto next = known_.upper_bound(last_in_turn_);
   for (std::size_t left = std::min(kPerReport, known_.size()); left > 0; --left, ++next) {
     if (next == known_.end()) next = known_.begin();

@@ -73,9 +73,11 @@ void WritePipeline::Write(PendingWrite&& write) {
   if (write.reply.depth && *write.reply.depth < depth_) {
     return write.reply.Send(context_.SplitRefusal());
   }
-  context_.SampleKeys(++operations_, [&](const auto& visit) {
-    VisitKeys(*write.command, [&](const KeyAccess& access) { visit(access.key); });
-  });
+  if (write.command->kind != CommandKind::kMark) {  // idle shards are compared too
+    context_.SampleKeys(++operations_, [&](const auto& visit) {
+      VisitKeys(*write.command, [&](const KeyAccess& access) { visit(access.key); });
+    });
+  }
   if (pause_.holding()) pause_.OnWriteWaits(context_.Now());
   if (DECREE_BUG_CAS_AT_PROPOSE && kv_) {
     Command command = *Decode<Command>(write.command.bytes());
