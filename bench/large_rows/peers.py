@@ -24,7 +24,8 @@ def measure(subject: Subject) -> Iterator[Figure]:
     with mock.patch.dict(os.environ, DECREE_BENCH_KEYS=str(subject.sizes.keys),
                          DECREE_BENCH_ROUNDS=str(1 + subject.sizes.rounds)):
         output = subject.run("decree-bench-micro", "--benchmark_filter=^Peers",
-                             "--benchmark_format=json", "--benchmark_min_time=0.25")
+                             "--benchmark_format=json", "--benchmark_min_time=0.25",
+                             timeout_s=1200 + subject.sizes.keys // 1000)  # most of it is loading
     rates: dict[str, list[float]] = collections.defaultdict(list)
     for case in json.loads(output)["benchmarks"]:
         name, _, rest = case["name"].removeprefix("Peers/").partition("/round:")

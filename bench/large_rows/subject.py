@@ -160,7 +160,7 @@ class Subject:
     def cli(self, cluster: Cluster, *arguments: str) -> list[str]:
         return [str(self.build / "decree"), "--endpoints", cluster.entry.rpc, *arguments]
 
-    def run(self, program: str, *arguments: str) -> str:
+    def run(self, program: str, *arguments: str, timeout_s: int = 1200) -> str:
         """The output of a program of the build that brings its own store or cluster."""
         if not (self.build / program).exists():
             raise RuntimeError(f"this build has no {program}")
@@ -168,7 +168,7 @@ class Subject:
         with self.scratch() as directory:
             done = subprocess.run([self.build / program, *arguments], capture_output=True,
                                   text=True, env=environment | {"TMPDIR": str(directory)},
-                                  timeout=1200)
+                                  timeout=timeout_s)
         if done.returncode != 0:
             raise RuntimeError(f"{program} exited with status {done.returncode}: "
                                f"{done.stderr[-300:].strip()}")
