@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "kv/base/check.h"
+#include "rebalance/planner/failed_moves.h"
 
 namespace decree::rebalance {
 namespace {
@@ -27,6 +28,15 @@ int TransfersATime(std::size_t shards) { return std::max(4, static_cast<int>(sha
 // The cost of a plan grows with the shards. A request, a decree or a fault ends the wait early.
 Duration IdleReplanInterval(const PlacementState& state) {
   return std::clamp<Duration>(30ms * std::ssize(state.shards()), 10s, 60s);
+}
+
+// No event tells when the backoff after a failed move ends.
+bool AnyMoveAwaitsRetry(const ClusterView& view) {
+  return std::ranges::any_of(FailedMovesOf(*view.state), [&view](const auto& shard) {
+    const auto load = view.loads.find(shard.first);
+    const std::uint64_t bytes = load == view.loads.end() ? 0 : load->second.bytes;
+    return view.time_ms < RestsUntil(shard.second, MoveCause::kBalance, bytes);
+  });
 }
 
 // Also tells the planner of them.
@@ -75,7 +85,7 @@ Scheduler::Output Scheduler::Run(ClusterView view, Instant now) {
   const auto unused = [](const auto& shard) { return shard.second.ops_per_s == 0; };
   const bool idle = plan.moves.empty() && plan.transfers.empty() && splits_.waits().empty() &&
                     !plan.load_is_uneven && !plan.incomplete &&
-                    std::ranges::all_of(view.loads, unused);
+                    std::ranges::all_of(view.loads, unused) && !AnyMoveAwaitsRetry(view);
   idle_since_ = idle ? std::optional(state.decrees().rbegin()->first) : std::nullopt;
   load_moves_wanted_since_ = plan.load_is_uneven ? std::min(load_moves_wanted_since_, now) : kNever;
 

@@ -22,5 +22,28 @@ TEST(SchedulerTest, ManyIdleShardsArePlannedLessOftenUntilSomethingChanges) {
   }
 }
 
+TEST(SchedulerTest, AClusterIsNotIdleWhileAMoveWaitsForItsRetry) {
+  PlannedCluster cluster(2, 1);
+  cluster.Join(2);
+  cluster.Join(3);
+  cluster.Settle();
+  cluster.Elect();
+  PlannedCluster draining = cluster;
+  draining.Do(SetNodeState{NodeId{2}, NodeState::kDraining, ""});
+  for (PlannedMove move : draining.MakeIt().moves) {
+    move.start.cause = MoveCause::kBalance;
+    if (move.start.shard != kPlacementShard) cluster.Fail(move, "its disk is full");
+  }
+  const auto plans_again_soon = [&cluster](WallMs time_ms) {
+    cluster.view.time_ms = time_ms;
+    Scheduler scheduler;
+    const Instant start = Instant{} + 1h;
+    EXPECT_TRUE(scheduler.Run(cluster.Look(), start).proposals.empty());
+    return scheduler.IsDue(cluster.state, start + 1s);
+  };
+  EXPECT_TRUE(plans_again_soon(1'500));
+  EXPECT_FALSE(plans_again_soon(100'000));
+}
+
 }  // namespace
 }  // namespace decree::rebalance
