@@ -81,5 +81,19 @@ TEST_F(LocalReadScenarioTest, ReadersAtAllNodesBesideTransactionsAndExpiry) {
   EXPECT_GT(follower_reads, 1'000U);
 }
 
+TEST_F(LocalReadScenarioTest, DirectReadsOfASleepingShardAreReportedAtOnce) {
+  Form(1, {.shards = 128});
+  world_.RunFor(15 * kSeconds);
+  for (const char* key : {"a", "b", "c"}) {
+    for (int i = 0; i < 150; ++i) {
+      ASSERT_TRUE(cluster_->node(1).core().reader().Get(key, Consistency::kStale));
+      world_.RunFor(10 * kMillis);
+    }
+    const auto answer = cluster_->Admin(1, "GET", "/v1/admin/nodes").value_or(AdminResponse{});
+    const boost::json::value node = boost::json::parse(answer.body).at("nodes").at(0);
+    EXPECT_NEAR(node.at("ops_per_s").to_number<double>(), 100, 5) << key;
+  }
+}
+
 }  // namespace
 }  // namespace decree::sim

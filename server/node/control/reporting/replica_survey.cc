@@ -6,12 +6,13 @@
 
 namespace decree::node {
 
-ReplicaSurvey::Changes ReplicaSurvey::Take(Worker& worker) {
+ReplicaSurvey::Changes ReplicaSurvey::Take(Worker& worker, const LocalShards& shards) {
   const Instant now = worker.executor().Now();
   const Duration elapsed = now - std::exchange(taken_at_, now);
   std::vector<ReplicaKey> keys = worker.TakeChanged();
   keys.insert(keys.end(), unsettled_.begin(), unsettled_.end());
   unsettled_.clear();
+  AddReadDirectly(shards.all(), keys);
   AddNextInTurn(keys);
   std::ranges::sort(keys);
   keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
@@ -29,6 +30,19 @@ ReplicaSurvey::Changes ReplicaSurvey::Take(Worker& worker) {
     if (used || report.behind || report.vitals->unconfirmed || alarms) unsettled_.push_back(key);
   }
   return changes;
+}
+
+// Reads on the calling thread reach no worker, so only their counters show them.
+void ReplicaSurvey::AddReadDirectly(std::span<const LocalShard> shards,
+                                    std::vector<ReplicaKey>& keys) {
+  std::uint64_t total = 0;
+  for (const LocalShard& shard : shards) total += shard.direct_reads();
+  if (std::exchange(direct_reads_, total) == total) return;
+  for (const auto& [key, known] : known_) {
+    const std::size_t index = key.shard.value;
+    if (index < shards.size() && shards[index].direct_reads() != known.direct_reads)
+      keys.push_back(key);
+  }
 }
 
 // Flushes and compactions change the size of a replica without an event.

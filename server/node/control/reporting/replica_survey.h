@@ -6,9 +6,11 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "server/node/common/node_rpc.h"
+#include "server/node/local_reads/local_shards.h"
 #include "server/node/worker/worker.h"
 
 namespace decree::node {
@@ -21,7 +23,7 @@ class ReplicaSurvey {
   };
 
   // What may have changed since the last call, which began with no replicas.
-  Changes Take(Worker& worker);
+  Changes Take(Worker& worker, const LocalShards& shards);
 
  private:
   struct Known {  // as of the replica's last description
@@ -34,6 +36,7 @@ class ReplicaSurvey {
     rebalance::ReplicaVitals vitals{.unconfirmed = true};
   };
 
+  void AddReadDirectly(std::span<const LocalShard> shards, std::vector<ReplicaKey>& keys);
   void AddNextInTurn(std::vector<ReplicaKey>& keys);
   ReplicaReport Describe(const ShardHost& host, Duration elapsed);
   static void MeasureVitals(const ShardHost& host, Known& known);
@@ -41,6 +44,7 @@ class ReplicaSurvey {
   std::map<ReplicaKey, Known> known_;
   ReplicaKey last_in_turn_;
   std::vector<ReplicaKey> unsettled_;  // their reports can change without an event
+  std::uint64_t direct_reads_ = 0;     // of the whole node
   Instant taken_at_;
 };
 

@@ -68,7 +68,8 @@ void Reporter::Collect(Instant due) {
     const auto is_it = [&](const auto& other) { return other.get() == &worker; };
     const auto index = std::ranges::find_if(node_->workers, is_it) - node_->workers.begin();
     collection->workers[index] = {now, now - due, worker.executor().BusyTime()};
-    auto replicas = std::make_shared<ReplicaSurvey::Changes>(surveys_.at(&worker).Take(worker));
+    auto replicas = std::make_shared<ReplicaSurvey::Changes>(
+        surveys_.at(&worker).Take(worker, node_->local_shards));
     auto times = std::make_shared<HostTimes>(worker.TakeTimes());
     node_->control_executor().Post([this, collection, replicas, times] {
       MergeReplicas(replicas_, replicas->changed, replicas->removed);
