@@ -281,8 +281,6 @@ COVERED_BY = {
         ("tests/rebalance/planner_rejects_test.cc", "each rule explains itself"),
     "rebalance/move/move_tracker.cc":
         ("tests/node/placement/move_driver_test.cc", "stalls and progress of whole moves"),
-    "rebalance/scheduler/scheduler.cc":
-        ("tests/node/placement/placement_leader_test.cc", "what starts when"),
     "server/node/admin/admin_alarms.cc":
         ("tests/sim/scenarios/scenario_placement_test.cc", "alarms of whole nodes"),
     "server/node/admin/stop_check.cc":
