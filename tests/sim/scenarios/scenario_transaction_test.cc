@@ -243,6 +243,8 @@ class LostParticipantTest : public TransactionScenarioTest {
     ASSERT_EQ(accounts_.size(), 3U);
     for (const MachineId machine : lost) cluster_->node(machine).Crash();
     world_.RunFor(2 * kSeconds);
+    // Until the client knows the leader, it may spend an attempt on a lost machine.
+    ASSERT_EQ(cluster_->Put(client_, accounts_[1], "0").code, Errc::kOk);
   }
 
   void ExpectFreeKeysUntilItCommits(Operation batch) {
