@@ -17,6 +17,8 @@ constexpr std::chrono::milliseconds kLongestTransaction = std::chrono::hours(24 
 // A pause takes at most this fraction of the remaining time. Otherwise the transactions that have
 // lost most often would try least often, and new ones would starve them.
 constexpr int kPausesInRemainingTime = 8;
+constexpr std::chrono::milliseconds kDeadlineMargin{100};
+constexpr const char* kRaiseTimeout = "; raise TransactOptions::timeout";
 
 std::chrono::microseconds RandomPause(std::chrono::microseconds longest) {
   thread_local std::minstd_rand random(std::random_device{}());
@@ -39,8 +41,15 @@ Error FailedTo(std::string_view step, const Error& error, bool timed_out) {
     cause = "it " + cause.substr(kBatch.size());
   }
   if (!cause.empty()) detail += ": " + cause;
-  if (timed_out) detail += "; raise TransactOptions::timeout";
+  if (timed_out) detail += kRaiseTimeout;
   return {error.code(), std::move(detail), error.present()};
+}
+
+// The last read of a slow function gets so little time that even a healthy node seems silent.
+template <class T>
+Result<T> WithTimeoutHint(Result<T> read, const ReadOptions& options) {
+  if (read || read.error() != Errc::kUnavailable || options.timeout >= kDeadlineMargin) return read;
+  return Error(Errc::kUnavailable, read.error().detail() + kRaiseTimeout);
 }
 
 txn::RangeCheck CheckOfRows(const KeyRange& range, const std::vector<Row>& stored,
@@ -63,7 +72,8 @@ Result<Value> Transaction::Get(std::string_view key) {
     return Value{*value, Version{}, std::nullopt};
   }
   if (!reads_.contains(key) && read_status_) {
-    NoteRead(key, client_.Get(key, {.timeout = TimeLeft(), .retry = retry_}));
+    const ReadOptions options{.timeout = TimeLeft(), .retry = retry_};
+    NoteRead(key, WithTimeoutHint(client_.Get(key, options), options));
   }
   const auto read = reads_.find(key);
   if (read == reads_.end()) return read_status_.error();
@@ -90,8 +100,10 @@ std::vector<Result<Value>> Transaction::MultiGet(const std::vector<std::string>&
     if (!writes_.contains(key) && !reads_.contains(key)) unread.push_back(key);
   }
   if (!unread.empty() && read_status_) {
-    auto stored = client_.MultiGet(unread, {.timeout = TimeLeft(), .retry = retry_});
-    for (std::size_t i = 0; i < unread.size(); ++i) NoteRead(unread[i], std::move(stored[i]));
+    const ReadOptions options{.timeout = TimeLeft(), .retry = retry_};
+    auto stored = client_.MultiGet(unread, options);
+    for (std::size_t i = 0; i < unread.size(); ++i)
+      NoteRead(unread[i], WithTimeoutHint(std::move(stored[i]), options));
   }
   std::vector<Result<Value>> values;
   values.reserve(keys.size());
@@ -123,7 +135,7 @@ Result<ScanPage> Transaction::ScanOnce(ScanOptions& options) {
   for (const auto& [key, write] : writes_) {
     if (!write.value && whole.Contains(key) && request.limit < kMaxScanRows) ++request.limit;
   }
-  Result<ScanPage> stored = client_.Scan(request);
+  Result<ScanPage> stored = WithTimeoutHint(client_.Scan(request), request.read);
   if (!stored) return stored;
 
   const auto in_order = [order = ScanOrder{options.reverse}](const Row& a, const Row& b) {
@@ -191,9 +203,8 @@ std::chrono::milliseconds Transaction::TimeLeft() const {
 
 // A request gives up shortly before its deadline if it expects no answer in time.
 bool Transaction::RanOutOfTime(const Error& error) const {
-  constexpr std::chrono::milliseconds kMargin{100};
   // More time helps a slow function or a wait for locks, but not a shard that does not answer.
-  return error == Errc::kDeadlineExceeded || (error == Errc::kBusy && TimeLeft() < kMargin);
+  return error == Errc::kDeadlineExceeded || (error == Errc::kBusy && TimeLeft() < kDeadlineMargin);
 }
 
 // One operation per key: a write carries the condition of its own read.

@@ -213,6 +213,14 @@ TEST_F(ApplicationTest, AMemberOpensAloneButIsNotReady) {
   const Error no_quorum = member->client().Transact(read).error();
   EXPECT_EQ(no_quorum, Errc::kUnavailable);
   EXPECT_THAT(no_quorum.detail(), testing::Not(testing::HasSubstr("raise")));
+  // With so little time, a healthy node might not have answered either.
+  const std::vector<Transaction::Function> reads = {
+      read, [](Transaction& txn) -> Status { return txn.MultiGet({"k"}).at(0).error(); },
+      [](Transaction& txn) -> Status { return txn.Scan({}).error(); }};
+  for (const Transaction::Function& function : reads) {
+    const Status late = member->client().Transact(function, {std::chrono::milliseconds(50)});
+    EXPECT_THAT(late.error().detail(), testing::EndsWith("raise TransactOptions::timeout"));
+  }
   member.reset();
   EXPECT_THAT(Open("member")->WaitReady(kTimeout).error().detail(), testing::HasSubstr("listen"));
 }
