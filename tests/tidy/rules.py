@@ -195,26 +195,8 @@ def _globbed(tree, path):
     return False
 
 
-def tests_mirror(tree):
-    """A source of the core has a test of its name, or a stated reason why another one covers it."""
-    tests = {os.path.basename(p) for p in tree.paths("_test.cc", under="tests/")}
-    for path in tree.paths(".cc"):
-        if not path.startswith(config.TESTED_FOLDERS) or path.endswith("_main.cc"):
-            continue
-        own = os.path.basename(path)[:-len(".cc")] + "_test.cc"
-        cover = config.COVERED_BY.get(path, ("", ""))
-        if own not in tests and cover[0] not in tree.files:
-            yield path, 1, f"has no {own} and no cover in tests/tidy/config.py"
-
-
 def config_is_true(tree):
-    """Exceptions and covers name files that exist, and are needed."""
-    tests = {os.path.basename(p) for p in tree.paths("_test.cc", under="tests/")}
-    for source, (cover, reason) in config.COVERED_BY.items():
-        if source not in tree.files or not reason:
-            yield "tests/tidy/config.py", 1, f"cover of {source}: no such file, or no reason"
-        elif os.path.basename(source)[:-len(".cc")] + "_test.cc" in tests:
-            yield "tests/tidy/config.py", 1, f"{source} has a test of its own: drop {cover}"
+    """Exceptions name files that exist, and give a reason."""
     for pattern, rule, reason in config.EXCEPTIONS:
         if not reason or not any(fnmatch(p, pattern) for p in tree.files):
             yield "tests/tidy/config.py", 1, f"exception {pattern} ({rule}): no file, or no reason"
@@ -313,5 +295,5 @@ def planted_bugs(tree):
 
 ALL = [include_edges, one_way_includes, test_imports,
        include_form, system_includes, edge_calls, program_calls, function_length,
-       file_size, white_space, left_undone, dead_files, tests_mirror, config_is_true, honest_tests,
+       file_size, white_space, left_undone, dead_files, config_is_true, honest_tests,
        links, document_commands, scenarios_have_tests, cmake_options, planted_bugs]

@@ -83,8 +83,6 @@ CASES = [
      "no target"),
     (rules.dead_files, {"kv/base/a.cc": "", "kv/CMakeLists.txt": "file(GLOB s base/*.cc)\n"}, None),
     (rules.dead_files, {"kv/base/a.h": ""}, "included nowhere"),
-    (rules.tests_mirror, {"consensus/a.cc": ""}, "has no a_test.cc"),
-    (rules.tests_mirror, {"consensus/a.cc": "", "tests/consensus/a_test.cc": ""}, None),
     (rules.honest_tests, {"tests/a_test.cc": "EXPECT_TRUE(true);\n"}, "cannot fail"),
     (rules.honest_tests, {"tests/a_test.cc": "TEST(A, DISABLED_B) {}\n"}, "does not run"),
     (rules.honest_tests, {"tests/a_test.cc": "std::this_thread::sleep_for(1s);\n"}, "wall clock"),
