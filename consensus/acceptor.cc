@@ -59,7 +59,7 @@ std::vector<PromisedSlot> Replica::Core::PromisedFrom(Slot from) const {
     if (entry == nullptr) continue;
     const bool is_void =
         !entry->chosen && slot >= config_.start && entry->vote.ballot.epoch < config_.epoch;
-    if (is_void && !DECREE_BUG_VOID_VOTES_BELIEVED) continue;
+    if (is_void && !DECREE_BUG(VOID_VOTES_BELIEVED)) continue;
     slots.push_back(PromisedSlot{slot, entry->chosen, entry->vote.ballot, entry->vote.decree});
   }
   return slots;
@@ -98,7 +98,7 @@ void Replica::Core::OnAccept(const Member& from, const Accept& m) {
     NoteLeaderChosen(from, m.ballot, m.chosen, false);
     return;
   }
-  if (m.ballot < promised_ && !DECREE_BUG_ACCEPT_BELOW_PROMISE) {
+  if (m.ballot < promised_ && !DECREE_BUG(ACCEPT_BELOW_PROMISE)) {
     SOMETIMES(consensus_accept_rejected);
     ReplyAccepted(from, m.ballot);
     return;
@@ -120,7 +120,7 @@ void Replica::Core::AcceptSlots(const Accept& m) {
   for (const Decree& decree : m.decrees) {
     if (slot.value >= chosen_.value + kMaxGap) return;
     const bool closed = slot <= chosen_ || log_.IsChosen(slot);  // P6: never overwritten
-    if ((!closed || DECREE_BUG_ACCEPT_OVERWRITES_CHOSEN) && !log_.VotedIn(m.ballot, slot)) {
+    if ((!closed || DECREE_BUG(ACCEPT_OVERWRITES_CHOSEN)) && !log_.VotedIn(m.ballot, slot)) {
       if (!MayVote(m, slot)) {
         SOMETIMES(consensus_accept_above_a_hole);
         return;
@@ -134,7 +134,7 @@ void Replica::Core::AcceptSlots(const Accept& m) {
 
 // P3: every slot below a vote is chosen or voted in that ballot.
 bool Replica::Core::MayVote(const Accept& m, Slot slot) const {
-  if (DECREE_BUG_NONCONTIGUOUS_ACCEPT) return slot > m.base;
+  if (DECREE_BUG(NONCONTIGUOUS_ACCEPT)) return slot > m.base;
   return slot > m.base &&
          (slot == m.base.Next() || slot.Prev() <= chosen_ || log_.VotedIn(m.ballot, slot.Prev()));
 }

@@ -83,7 +83,7 @@ std::optional<LoneEpoch> SealAlone(ReplicaId self, Recovered recovered, Epoch he
   Decree start;
   start.kind = DecreeKind::kEpochStart;
   const Member absent{ReplicaId{UINT64_MAX}, seal.next_voters.front().node};
-  if (DECREE_BUG_SURVIVOR_KEEPS_RANGE) divided.clear();
+  if (DECREE_BUG(SURVIVOR_KEEPS_RANGE)) divided.clear();
   for (const ShardRange& range : divided) {
     add(MakeSplit({}, range, {goes_up(range) ? seal.next_voters.front() : absent}, {}));
     add(start);

@@ -51,7 +51,7 @@ Replica::Core::Core(ReplicaId self, Recovered recovered, const Options& options,
   RememberGrant();
   ResetElectionTimer();
   if (SelfVotes() && Alone()) election_deadline_ = now;
-  if (DECREE_BUG_RESTART_RESUMES_LEADERSHIP && SelfVotes() && promised_.replica == self_) {
+  if (DECREE_BUG(RESTART_RESUMES_LEADERSHIP) && SelfVotes() && promised_.replica == self_) {
     campaign_.ballot = promised_;
     BecomeLeader();
   }
@@ -181,7 +181,7 @@ bool Replica::Core::GateEpoch(const Member& from, const Ballot& ballot) {
     return false;
   }
   if (ballot.epoch == config_.epoch) return true;
-  if (DECREE_BUG_PROMOTED_WITH_GAP && ballot.epoch > config_.epoch) return true;
+  if (DECREE_BUG(PROMOTED_WITH_GAP) && ballot.epoch > config_.epoch) return true;
   if (ballot.epoch < config_.epoch) {
     SendSealed(from);
   } else {

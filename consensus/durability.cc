@@ -16,7 +16,7 @@ void Replica::Core::AttachPersist() {
   if (!pending_.promised && pending_.votes.empty() && pending_.chosen.empty() && !reveals) return;
   pending_.id = ++last_persist_;
   pending_.watermark = chosen_;
-  if (DECREE_BUG_PROMISE_NOT_PERSISTED) pending_.promised.reset();
+  if (DECREE_BUG(PROMISE_NOT_PERSISTED)) pending_.promised.reset();
   in_flight_.push_back(InFlight{pending_.id, promised_, voted_to_, chosen_, now_});
   out_.persist = std::exchange(pending_, Persist{});
 }
@@ -26,7 +26,7 @@ void Replica::Core::AttachPersist() {
 // back here; if all is durable it leaves at once.
 void Replica::Core::RouteReplies() {
   for (Outgoing& reply : replies_) {
-    if (DECREE_BUG_REPLY_BEFORE_FSYNC) {
+    if (DECREE_BUG(REPLY_BEFORE_FSYNC)) {
       out_.send.push_back(std::move(reply));
     } else if (out_.persist) {
       out_.send_after_persist.push_back(std::move(reply));

@@ -47,7 +47,7 @@ void Replica::Core::OnLearned(const Member& from, const Learned& m) {
     if (slot > chosen_.Next()) break;
     if (slot == chosen_.Next()) LearnChosen(slot, decree);
     // X7: what follows may be the log of the other half.
-    if (decree.kind == DecreeKind::kSplit && slot > before && !DECREE_BUG_PAGE_READ_PAST_SPLIT)
+    if (decree.kind == DecreeKind::kSplit && slot > before && !DECREE_BUG(PAGE_READ_PAST_SPLIT))
       break;
     slot = slot.Next();
   }
@@ -67,7 +67,7 @@ void Replica::Core::OnLearned(const Member& from, const Learned& m) {
 void Replica::Core::OnSealed(const Member& from, const Sealed& m) {
   if (m.epoch < config_.epoch || config_.epoch == Epoch{}) return;
   SOMETIMES(consensus_heard_sealed);
-  if (DECREE_BUG_SEALED_BELIEVED && m.epoch == config_.epoch) {
+  if (DECREE_BUG(SEALED_BELIEVED) && m.epoch == config_.epoch) {
     BeginEpoch(Config{m.epoch.Next(), m.seal.Next(), m.next_voters, m.next_learners, {}, {}});
   }
   AskLearn(from);
@@ -107,7 +107,7 @@ void Replica::Core::NoteLeaderChosen(const Member& leader, const Ballot& ballot,
   learn_.ballot = ballot;
   while (chosen_ < chosen && config_.epoch == ballot.epoch &&
          (log_.VotedIn(ballot, chosen_.Next()) ||
-          (DECREE_BUG_OLD_VOTE_CHOSEN && log_.Find(chosen_.Next())))) {
+          (DECREE_BUG(OLD_VOTE_CHOSEN) && log_.Find(chosen_.Next())))) {
     MarkChosen(chosen_.Next());
   }
   AdvanceStoredChosen();
@@ -129,7 +129,7 @@ void Replica::Core::LearnChosen(Slot slot, const Decree& decree) {
     }
   }
   log_.PutChosen(slot, decree);
-  if (!DECREE_BUG_LEARNED_NOT_STORED) pending_.chosen.push_back(ChosenDecree{slot, decree});
+  if (!DECREE_BUG(LEARNED_NOT_STORED)) pending_.chosen.push_back(ChosenDecree{slot, decree});
   MarkChosen(slot);
 }
 

@@ -29,17 +29,18 @@ bool Replica::Core::GrantLease(const Heartbeat& m) {
 
 // A grant to a lower ballot than the promise is over: the higher one has a majority that waited.
 bool Replica::Core::BoundByGrant() const {
-  if (DECREE_BUG_GRANT_NOT_KEPT) return false;
+  if (DECREE_BUG(GRANT_NOT_KEPT)) return false;
   return grant_.until > now_ && grant_.ballot == promised_;
 }
 
 // After a restart: the last promised ballot may hold a grant, which was not stored. A ballot of
 // an epoch that is over got none. Its own counts only for the read leases that it may have granted.
 void Replica::Core::RememberGrant() {
-  const bool lends = options_.grants_read_leases && !Alone() && !DECREE_BUG_RESTART_FORGETS_HOLDERS;
+  const bool lends =
+      options_.grants_read_leases && !Alone() && !DECREE_BUG(RESTART_FORGETS_HOLDERS);
   const bool may_have =
       promised_ && promised_.epoch == config_.epoch && (promised_.replica != self_ || lends);
-  if (DECREE_BUG_GRANT_FORGOTTEN_AT_RESTART) return;
+  if (DECREE_BUG(GRANT_FORGOTTEN_AT_RESTART)) return;
   if (may_have) grant_ = LeaseGrant{promised_, now_ + options_.lease};
 }
 
@@ -55,7 +56,7 @@ void Replica::Core::ReleaseGrant(const Ballot& ballot) {
 // Nothing any more once a Seal is proposed (step 7) or another was told to take over.
 std::uint64_t Replica::Core::LeaseToAskFor() const {
   if (!LeasesOn() || lead_.lease_over) return 0;
-  if (lead_.sealing && !DECREE_BUG_LEASE_KEPT_AT_SEAL) return 0;
+  if (lead_.sealing && !DECREE_BUG(LEASE_KEPT_AT_SEAL)) return 0;
   return static_cast<std::uint64_t>(options_.lease.count());
 }
 
@@ -87,7 +88,7 @@ void Replica::Core::RenewLease() {
     if (sent.round > round) break;
     const Instant until = sent.sent_at + (options_.lease - ClockAllowance());
     lead_.lease_until = std::max(lead_.lease_until, until);
-    if (DECREE_BUG_LEASE_FROM_ANSWER) lead_.lease_until = now_ + options_.lease;
+    if (DECREE_BUG(LEASE_FROM_ANSWER)) lead_.lease_until = now_ + options_.lease;
   }
 }
 
@@ -113,13 +114,13 @@ void Replica::Core::OnReadLeaseRequest(const Member& from, const ReadLeaseReques
   if (options_.refuses_slow_holders && !peer->lag.AllowsLease(now_)) return;
   std::optional<Instant> until = LeaseUntil();
   if (!until || lead_.transfer) return;
-  if (DECREE_BUG_READ_LEASE_OUTLASTS_LEADERS) until = now_ + options_.lease;
+  if (DECREE_BUG(READ_LEASE_OUTLASTS_LEADERS)) until = now_ + options_.lease;
   const Duration lease =
-      *until - now_ - (DECREE_BUG_READ_LEASE_IGNORES_DRIFT ? Duration{} : ClockAllowance());
+      *until - now_ - (DECREE_BUG(READ_LEASE_IGNORES_DRIFT) ? Duration{} : ClockAllowance());
   if (lease <= Duration{} || !lead_.holders.Add({from.id, m.asked, *until})) return;
   // The leader is one of the quorum behind its lease. It could otherwise end that lease by stepping
   // down, and help to elect a successor while the holder still reads.
-  if (!DECREE_BUG_STEP_DOWN_FORGETS_HOLDERS) grant_ = LeaseGrant{lead_.ballot, *until};
+  if (!DECREE_BUG(STEP_DOWN_FORGETS_HOLDERS)) grant_ = LeaseGrant{lead_.ballot, *until};
   Send(from, ReadLeaseGrant{m.ballot, m.asked, lease.count(), chosen_});
 }
 
@@ -144,7 +145,7 @@ void Replica::Core::WantReadLease(Instant now, bool wanted) {
 void Replica::Core::OnReadLeaseGrant(const Member& from, const ReadLeaseGrant& m) {
   if (m.ballot != promised_ || !FromLeaderOf(m.ballot, from)) return;
   if (m.lease_ns <= 0 || Duration{m.lease_ns} > options_.lease) return;
-  if (voted_to_ >= m.fence || DECREE_BUG_READ_LEASE_IGNORES_FENCE) read_lease_.OnGrant(m, now_);
+  if (voted_to_ >= m.fence || DECREE_BUG(READ_LEASE_IGNORES_FENCE)) read_lease_.OnGrant(m, now_);
 }
 
 void Replica::Core::OnReadLeaseRevoke(const Member& from, const ReadLeaseRevoke& m) {
@@ -157,7 +158,7 @@ std::optional<Instant> Replica::Core::ReadLeaseUntil() const {
   const Instant until = read_lease_.Until(promised_);
   if (now_ >= until || promised_.epoch != config_.epoch) return std::nullopt;
   const bool sealing = voted_to_ > chosen_ && EndsEpoch(log_.Find(voted_to_)->vote.decree.kind);
-  return sealing && !DECREE_BUG_READ_LEASE_KEPT_AT_SEAL ? std::nullopt : std::optional(until);
+  return sealing && !DECREE_BUG(READ_LEASE_KEPT_AT_SEAL) ? std::nullopt : std::optional(until);
 }
 
 }  // namespace decree::consensus

@@ -126,7 +126,7 @@ void Replica::Core::OnHeartbeat(const Member& from, const Heartbeat& m) {
                        DurableVoted(), durable_.chosen, SelfVotes() && GrantLease(m)};
   FollowIntoSleep(m, reply);
   // What it says is durable already: it need not wait for the votes that are under way.
-  if (durable_.promised == promised_ || DECREE_BUG_HEARTBEAT_ANSWERED_EARLY) {
+  if (durable_.promised == promised_ || DECREE_BUG(HEARTBEAT_ANSWERED_EARLY)) {
     Send(from, reply);
     if (wants_read_lease_ && reply.granted) Send(from, read_lease_.Request(m.ballot, now_));
   } else {

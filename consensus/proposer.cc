@@ -34,7 +34,7 @@ ProposeResult Replica::Core::Propose(Instant now, Decree decree) {
     lead_.sealing = true;
   }
   const Slot slot = ProposeSlot(decree);
-  if (DECREE_BUG_PROPOSAL_ABOVE_SEAL && is_seal) ProposeSlot(Decree{});
+  if (DECREE_BUG(PROPOSAL_ABOVE_SEAL) && is_seal) ProposeSlot(Decree{});
   const bool is_command =
       decree.kind == DecreeKind::kCommandBatch || decree.kind == DecreeKind::kNoOp;
   if (!is_command) lead_.membership = slot;
@@ -48,13 +48,13 @@ const char* Replica::Core::WhyNotNow(const Decree& decree) const {
   if (lead_.membership > chosen_) return "a membership decree is in flight";
   if (!EndsEpoch(decree.kind)) return nullptr;
   const bool drained = inflight() == 0 && applied_ == chosen_;
-  if (!drained && !DECREE_BUG_SEAL_ABOVE_OPEN_SLOTS) {
+  if (!drained && !DECREE_BUG(SEAL_ABOVE_OPEN_SLOTS)) {
     SOMETIMES(consensus_seal_waits_for_the_pipeline);
     return "the pipeline is not drained";
   }
   const std::optional<ShardRange> divided = DividedRange(decree);
   if (divided && range_.depth != 0 && *divided != range_) return "the shard has another range";
-  if (decree.kind == DecreeKind::kSplit && !DECREE_BUG_SPLIT_WITH_LAGGING_TWINS) {
+  if (decree.kind == DecreeKind::kSplit && !DECREE_BUG(SPLIT_WITH_LAGGING_TWINS)) {
     return TwinsHoldAll(decree) ? nullptr : "the twins do not hold every chosen slot";
   }
   for (const Member& voter : decree.next_voters) {
@@ -122,9 +122,9 @@ void Replica::Core::CountVotes() {
   std::vector<Slot>& voted = count_scratch_;
   voted.clear();
   voted.push_back(durable_.promised == lead_.ballot ? DurableVoted() : Slot{});
-  if (DECREE_BUG_OWN_VOTE_BEFORE_FSYNC) voted.back() = voted_to_;
+  if (DECREE_BUG(OWN_VOTE_BEFORE_FSYNC)) voted.back() = voted_to_;
   for (const Peer& peer : lead_.peers) {
-    if (DECREE_BUG_LEARNERS_COUNTED && !peer.voter) voted.push_back(lead_.next.Prev());
+    if (DECREE_BUG(LEARNERS_COUNTED) && !peer.voter) voted.push_back(lead_.next.Prev());
     if (peer.voter) voted.push_back(peer.voted);
   }
   const std::size_t quorum = config_.QuorumSize();
@@ -135,7 +135,7 @@ void Replica::Core::CountVotes() {
   for (Peer& peer : lead_.peers) {
     const bool holds = lead_.holders.Contains(peer.member.id);
     peer.lag.OnVotes(by_quorum, peer.voted, holds, now_);
-    if (holds && !DECREE_BUG_COMMIT_IGNORES_HOLDERS) upto = std::min(upto, peer.voted);
+    if (holds && !DECREE_BUG(COMMIT_IGNORES_HOLDERS)) upto = std::min(upto, peer.voted);
   }
   if (std::max(upto, chosen_) < by_quorum) lead_.delayed = by_quorum;
   while (role_ == Role::kLeader && chosen_ < upto) MarkChosen(chosen_.Next());

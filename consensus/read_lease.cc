@@ -15,9 +15,9 @@ ReadLeaseRequest ReadLease::Request(const Ballot& ballot, Instant now) const {
 void ReadLease::OnGrant(const ReadLeaseGrant& grant, Instant now) {
   DECREE_CHECK(grant.ballot >= ballot_);
   const Instant asked{grant.asked.ns};
-  if (grant.asked.incarnation != incarnation_ && !DECREE_BUG_READ_REQUEST_SURVIVES_RESTART) return;
-  if (asked > now || (asked <= released_at_ && !DECREE_BUG_READ_REQUEST_SURVIVES_RELEASE)) return;
-  const Instant start = DECREE_BUG_READ_LEASE_FROM_GRANT ? now : asked;
+  if (grant.asked.incarnation != incarnation_ && !DECREE_BUG(READ_REQUEST_SURVIVES_RESTART)) return;
+  if (asked > now || (asked <= released_at_ && !DECREE_BUG(READ_REQUEST_SURVIVES_RELEASE))) return;
+  const Instant start = DECREE_BUG(READ_LEASE_FROM_GRANT) ? now : asked;
   until_ = std::max(Until(grant.ballot), start + Duration{grant.lease_ns});
   ballot_ = grant.ballot;
 }
@@ -47,7 +47,7 @@ void ReadLeaseHolders::Release(ReplicaId id, const FollowerTime& released) {
   std::erase_if(holders_, [&](const Holder& holder) {
     const bool covers =
         holder.asked.incarnation == released.incarnation && holder.asked.ns <= released.ns;
-    return holder.id == id && (covers || DECREE_BUG_OLD_RELEASE_ENDS_READ_LEASE);
+    return holder.id == id && (covers || DECREE_BUG(OLD_RELEASE_ENDS_READ_LEASE));
   });
 }
 

@@ -12,7 +12,7 @@ namespace decree::consensus {
 
 // Reads that come while this replica hands its epoch over to itself wait for the end of it.
 void Replica::Core::RequestRead(Instant now, ReadId id) {
-  now_ = DECREE_BUG_CLOCK_CACHED_OVER_PAUSE ? now_ : now;
+  now_ = DECREE_BUG(CLOCK_CACHED_OVER_PAUSE) ? now_ : now;
   const bool will_lead = role_ == Role::kCandidate && campaign_.takes_over;
   if (role_ != Role::kLeader && !will_lead) {
     SOMETIMES(consensus_read_asked_of_no_leader);
@@ -33,7 +33,7 @@ void Replica::Core::RequestRead(Instant now, ReadId id) {
 // One round at a time; what comes meanwhile shares the next one.
 void Replica::Core::StartReadRound() {
   if (role_ != Role::kLeader || lead_.sealing) return;
-  if (!Ready() && !DECREE_BUG_READ_BEFORE_BARRIER) return;
+  if (!Ready() && !DECREE_BUG(READ_BEFORE_BARRIER)) return;
   if (reads_.round != 0 || reads_.waiting.empty()) return;
   reads_.in_round = std::exchange(reads_.waiting, {});
   reads_.round = ++heartbeat_round_;
@@ -47,7 +47,7 @@ void Replica::Core::StartReadRound() {
 void Replica::Core::CheckReadRound() {
   if (role_ != Role::kLeader || reads_.round == 0) return;
   const auto acks = std::count_if(lead_.peers.begin(), lead_.peers.end(), [this](const Peer& p) {
-    if (DECREE_BUG_READ_OF_OLD_ROUND) return p.voter && p.acked_round != 0;
+    if (DECREE_BUG(READ_OF_OLD_ROUND)) return p.voter && p.acked_round != 0;
     return p.voter && p.acked_round >= reads_.round;
   });
   if (static_cast<std::size_t>(acks) + 1 < config_.QuorumSize()) return;

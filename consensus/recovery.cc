@@ -47,14 +47,14 @@ void Replica::Core::SendPrepares() {
     const auto& sets = campaign_.promises;
     if (std::any_of(sets.begin(), sets.end(), complete)) continue;
     const Prepare prepare{campaign_.ballot, campaign_.from, campaign_.released};
-    if (DECREE_BUG_BALLOT_REUSED) Send(voter, prepare);
+    if (DECREE_BUG(BALLOT_REUSED)) Send(voter, prepare);
     Reply(voter, prepare);
   }
 }
 
 void Replica::Core::OnPromise(const Member& from, const Promise& m) {
   if (role_ != Role::kCandidate || !FromVoter(from)) return;
-  if (m.ballot != campaign_.ballot && !DECREE_BUG_PROMISES_MIXED) return;
+  if (m.ballot != campaign_.ballot && !DECREE_BUG(PROMISES_MIXED)) return;
   if (m.promised > m.ballot) {
     SOMETIMES(consensus_campaign_rejected);
     NoteRound(m.promised);
@@ -74,13 +74,13 @@ void Replica::Core::CheckPromiseQuorum() {
   std::erase_if(sets, [this](const PromiseSet& s) { return !config_.IsVoter(s.from.id); });
   const auto complete = [](const PromiseSet& s) { return s.Complete(); };
   const auto promised = static_cast<std::size_t>(std::count_if(sets.begin(), sets.end(), complete));
-  const bool believed = DECREE_BUG_OLD_MAJORITY_STARTS_EPOCH && campaign_.takes_over;
+  const bool believed = DECREE_BUG(OLD_MAJORITY_STARTS_EPOCH) && campaign_.takes_over;
   if (promised + 1 < config_.QuorumSize() && !believed) return;
   campaign_.fixed = true;
   campaign_.base = chosen_;
   for (const PromiseSet& set : sets) {
     if (!set.Complete() || set.chosen <= campaign_.base) continue;
-    if (DECREE_BUG_NOOP_OVER_TRIMMED) continue;
+    if (DECREE_BUG(NOOP_OVER_TRIMMED)) continue;
     campaign_.base = set.chosen;
     campaign_.base_source = set.from;
   }
@@ -101,10 +101,11 @@ void Replica::Core::CheckPromiseQuorum() {
 void Replica::Core::CollectPromised(const PromisedSlot& slot) {
   if (slot.slot <= chosen_ || slot.slot.value > campaign_.base.value + kMaxGap) return;
   // Nobody sends such a vote (acceptor.cc); one that does is not believed.
-  if (!slot.chosen && slot.ballot.epoch != config_.epoch && !DECREE_BUG_VOID_VOTES_BELIEVED) return;
+  if (!slot.chosen && slot.ballot.epoch != config_.epoch && !DECREE_BUG(VOID_VOTES_BELIEVED))
+    return;
   auto [known, fresh] = campaign_.best.try_emplace(slot.slot, slot);
   if (fresh || known->second.chosen) return;
-  if (slot.chosen || slot.ballot > known->second.ballot || DECREE_BUG_ANY_VOTE)
+  if (slot.chosen || slot.ballot > known->second.ballot || DECREE_BUG(ANY_VOTE))
     known->second = slot;
 }
 
@@ -195,7 +196,7 @@ void Replica::Core::ReproposeVotes() {
       ProposeSlot(FreshBarrier());
     }
   }
-  if (lead_.sealing && !DECREE_BUG_BARRIER_ABOVE_SEAL) {
+  if (lead_.sealing && !DECREE_BUG(BARRIER_ABOVE_SEAL)) {
     SOMETIMES(consensus_seal_recovered);
     return;
   }

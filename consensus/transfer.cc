@@ -32,10 +32,10 @@ void Replica::Core::ContinueTransfer() {
   if (transfer.told || !Ready() || inflight() != 0) return;
   if (peer == nullptr || peer->voted < chosen_) return;
   // The successor waits for no lease, and knows no holder.
-  if (!lead_.holders.all().empty() && !DECREE_BUG_TRANSFER_IGNORES_HOLDERS) return;
+  if (!lead_.holders.all().empty() && !DECREE_BUG(TRANSFER_IGNORES_HOLDERS)) return;
   transfer.told = true;
-  lead_.lease_over = !DECREE_BUG_LEASE_KEPT_AT_TRANSFER;  // for good, and before the target hears
-                                                          // of it: no read is served on it
+  lead_.lease_over = !DECREE_BUG(LEASE_KEPT_AT_TRANSFER);  // for good, and before the target hears
+                                                           // of it: no read is served on it
   Send(transfer.target, TransferNow{lead_.ballot});
 }
 

@@ -141,7 +141,7 @@ Status BackupFence::Lift() {
 Status BackupFence::CheckHeld(const States& states) const {
   for (const auto& [shard, state] : states) {
     if (!state) return FenceError(shard, state.error().ToString());
-    const bool overlooked = DECREE_BUG_RENEWED_FENCE_HAS_HELD && state->since;
+    const bool overlooked = DECREE_BUG(RENEWED_FENCE_HAS_HELD) && state->since;
     if (state->since != since_.at(shard) && !overlooked)
       return FenceError(shard, "the fence expired");
   }

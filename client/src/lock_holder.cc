@@ -76,7 +76,7 @@ void LockHolder::OnRenewal(Clock::time_point sent, const Result<Version>& result
   renewing_ = false;
   if (result) {
     version_ = *result;
-    lease_.OnRenewed(DECREE_BUG_HOLDER_COUNTS_FROM_ANSWER ? now : sent, now);
+    lease_.OnRenewed(DECREE_BUG(HOLDER_COUNTS_FROM_ANSWER) ? now : sent, now);
     last_failure_.clear();
   } else if (result.error() == Errc::kPreconditionFailed) {
     replaced_ = true;

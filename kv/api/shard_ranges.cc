@@ -54,7 +54,7 @@ ShardId ShardRanges::OwnerOf(std::uint64_t hash) const {
   if (splits_ == 0) return {id};
   for (Depth depth = root_depth_; depth < kMaxDepth && children_[id + (1U << depth)]; ++depth) {
     if (((hash >> (63 - depth)) & 1) != 0) id += 1U << depth;
-    if (DECREE_BUG_LOCATE_STOPS_AT_FIRST_SPLIT) break;
+    if (DECREE_BUG(LOCATE_STOPS_AT_FIRST_SPLIT)) break;
   }
   return {id};
 }

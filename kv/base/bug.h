@@ -4,62 +4,26 @@
 // variable DECREE_BUG. In every other build each is the constant false, and the compiler removes
 // what it guards.
 //
-//   if (DECREE_BUG_REPLY_BEFORE_FSYNC) ...
+//   if (DECREE_BUG(REPLY_BEFORE_FSYNC)) ...
+//
+// The product does not include bug_list.h, so that a new bug recompiles only the file that holds
+// it. tests/tidy checks the names against that list.
 #pragma once
 
-#include <string_view>
-#include <vector>
-
-#include "kv/base/bug_list.h"
-
-namespace decree {
-
-struct PlantedBug {
-  std::string_view name;  // DECREE_BUG_<name>
-  // consensus, seal, reads, lease, log, snapshot, session, transaction, batch, watch, move,
-  // placement, split; or test: found by the test that scripts/mutants.sh names, not by seeds; or
-  // model: found by the model checker alone
-  std::string_view area;
-  std::string_view where;  // the files that hold it, separated by spaces
-  std::string_view what;   // the rule it breaks
-};
-
-const std::vector<PlantedBug>& PlantedBugs();
-
-// Wakes this bug and no other; an empty name: none. False: no such bug, or a build without bugs.
-// Before threads are started: nothing guards the choice.
-bool ChooseBug(std::string_view name);
-
 #ifdef DECREE_BUGS
-inline constexpr bool kBugsPlanted = true;
+#include <cstdlib>
+#include <string_view>
 
-namespace detail {
+namespace decree::detail {
 
-enum BugNumber : int {
-  kNoBug,
-#define DECREE_BUG_NUMBER(name, area, where, what) kBug_##name,
-  DECREE_BUG_LIST(DECREE_BUG_NUMBER)
-#undef DECREE_BUG_NUMBER
-};
+inline std::string_view chosen_bug = [] {
+  const char* const name = std::getenv("DECREE_BUG");
+  return name != nullptr ? name : "";
+}();
 
-extern int chosen_bug;
+}  // namespace decree::detail
 
-template <int kNumber>
-struct Bug {
-  operator bool() const { return chosen_bug == kNumber; }
-};
-
-}  // namespace detail
-
-#define DECREE_BUG_DEFINE(name, area, where, what) \
-  inline constexpr detail::Bug<detail::kBug_##name> DECREE_BUG_##name{};
+#define DECREE_BUG(name) (::decree::detail::chosen_bug == std::string_view(#name))
 #else
-inline constexpr bool kBugsPlanted = false;
-
-#define DECREE_BUG_DEFINE(name, area, where, what) inline constexpr bool DECREE_BUG_##name = false;
+#define DECREE_BUG(name) false
 #endif
-
-DECREE_BUG_LIST(DECREE_BUG_DEFINE)
-#undef DECREE_BUG_DEFINE
-
-}  // namespace decree

@@ -64,7 +64,7 @@ void EmptyRanges::OnWrite(const RowWrite& write) {
     return;
   }
   if (!has_lower || std::prev(above)->second <= write.key) return;
-  if (DECREE_BUG_PUT_LEAVES_RANGE_EMPTY) return;
+  if (DECREE_BUG(PUT_LEAVES_RANGE_EMPTY)) return;
   KeyRange range = Take(std::prev(above));
   Insert({std::move(range.from), write.key});
   if (bytes_ < kMaxBytes / 2) Insert({write.key + '\0', std::move(range.to)});

@@ -65,7 +65,7 @@ Status RowBuffer::Write(RowBatch&& batch) {
 // A reader that misses from now on waits for the mutex, and so sees the whole batch.
 void RowBuffer::Invalidate(const RowBatch& batch) const {
   for (const RowWrite& row : batch) {
-    const bool expires = DECREE_BUG_EXPIRED_ROW_STAYS_CACHED && !row.value &&
+    const bool expires = DECREE_BUG(EXPIRED_ROW_STAYS_CACHED) && !row.value &&
                          &row != &batch.back() && (&row + 1)->key.starts_with('e');
     if (!expires) cache_->Invalidate(owner_, row.key);
   }

@@ -70,7 +70,7 @@ void RowCache::Fill(Owner owner, std::string_view key, Lease lease, std::string_
   const auto found = partition.entries.find(hash);
   if (found == partition.entries.end()) return;
   Entry& entry = found->second;
-  if (entry.lease != lease && !DECREE_BUG_LATE_READ_FILLS_CACHE) {
+  if (entry.lease != lease && !DECREE_BUG(LATE_READ_FILLS_CACHE)) {
     SOMETIMES(row_cache_refuses_a_late_read);
     return;
   }

@@ -52,7 +52,7 @@ Status RowCut::AddUndoFile(SnapshotSource& checkpoint) {
   std::set<std::string> keys = TakeWritten();
   lock.unlock();
   if (!view) return Error(Errc::kUnavailable, "the shard has changed too much since the cut");
-  if (keys.empty() || DECREE_BUG_CUT_NOT_UNDONE) return {};
+  if (keys.empty() || DECREE_BUG(CUT_NOT_UNDONE)) return {};
   keys.insert(options_.metadata.begin(), options_.metadata.end());
   std::string piece;
   for (const std::string& key : keys) {

@@ -262,7 +262,7 @@ void Caller::OnResponse(std::uint64_t id, std::uint64_t attempt, NodeId target,
   SOMETIMES(caller_follows_a_split);
   table_.fetcher().FetchInBackground();
   attempts.since_pause = 0;
-  if (DECREE_BUG_REROUTED_IN_A_NEW_SESSION) ReleaseSequence(*call);
+  if (DECREE_BUG(REROUTED_IN_A_NEW_SESSION)) ReleaseSequence(*call);
   Advance(*call);
 }
 
@@ -557,7 +557,7 @@ void Caller::OnOpened(Sessions& sessions, const OperationResult& result) {
 void Caller::OnSessionLost(Call& call) {
   if (!call.session) return PauseOrGiveUp(call);  // no correct node says that
   SOMETIMES(caller_session_lost);
-  if (call.attempts.unanswered > 0 && !DECREE_BUG_RETRIED_IN_A_NEW_SESSION) {
+  if (call.attempts.unanswered > 0 && !DECREE_BUG(RETRIED_IN_A_NEW_SESSION)) {
     SOMETIMES(caller_outcome_lost_with_its_session);
     return Fail(call, {Errc::kOutcomeUnknown, "the session expired before a response arrived"});
   }

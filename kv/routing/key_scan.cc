@@ -22,7 +22,7 @@ auto ByKey(ScanOrder order) {
 std::string KeyAbove(const std::string& key) { return key + '\0'; }
 
 std::string FirstPosition(const KeyRange& range) {
-  const bool restarts = DECREE_BUG_REVERSE_SCAN_IGNORES_AFTER && !range.end.empty();
+  const bool restarts = DECREE_BUG(REVERSE_SCAN_IGNORES_AFTER) && !range.end.empty();
   if (range.reverse) return restarts ? range.end : ScanOrder{true}.Later(range.end, range.after);
   return std::max(range.start, range.after.empty() ? "" : KeyAbove(range.after));
 }
@@ -82,7 +82,7 @@ void KeyScan::Follow(const ShardRanges& ranges) {
     const Shard former = Find(id);
     std::vector<ShardAtDepth> parts = ranges.Within({id, former.depth});
     std::erase_if(parts, [&](ShardAtDepth part) {
-      if (DECREE_BUG_SCAN_FORGETS_THE_CHILD) return part.id != id;
+      if (DECREE_BUG(SCAN_FORGETS_THE_CHILD)) return part.id != id;
       if (std::ranges::count(range_.except, part.id) != 0) return true;
       return has_tag && part.id != ranges.Locate(range_.prefix);
     });
@@ -193,7 +193,7 @@ void KeyScan::TakePage(Shard& shard, ShardPage page) {
       Keep(std::move(row));
     }
   }
-  count_ = (DECREE_BUG_COUNT_KEEPS_LAST_PAGE ? 0 : count_) + page.count;
+  count_ = (DECREE_BUG(COUNT_KEEPS_LAST_PAGE) ? 0 : count_) + page.count;
   if (!page.next) return;
   shard.start = *std::move(page.next);
   shard.expected_rows = 2.0 * RowsToRequest(shard.expected_rows, range_.limit);

@@ -41,7 +41,7 @@ void KeyedBatch::Claim() {
     std::optional<OnceToken> token = TokenOf(claim);
     DECREE_CHECK(token.has_value());
     token->asked = once_.asked;
-    if (rule_ == txn::HomeRule::kCounter && !DECREE_BUG_HOME_RULE_NOT_CLAIMED) ++token->asked;
+    if (rule_ == txn::HomeRule::kCounter && !DECREE_BUG(HOME_RULE_NOT_CLAIMED)) ++token->asked;
     return runner().caller().Send(MakeWriteRequest(std::move(claim), token), std::move(done));
   };
   StartPart(send, [this](OperationResult&& result) { OnClaimed(result); });

@@ -27,7 +27,7 @@ LockLease::LockLease(std::chrono::milliseconds validity, std::chrono::millisecon
 // The key's TTL began no earlier than `sent`, however late the answer is.
 void LockLease::OnRenewed(Time sent, Time now) {
   DECREE_CHECK(sent <= now);
-  if (IsValid(now)) valid_until_ = (DECREE_BUG_LOCK_VALID_FROM_ANSWER ? now : sent) + validity_;
+  if (IsValid(now)) valid_until_ = (DECREE_BUG(LOCK_VALID_FROM_ANSWER) ? now : sent) + validity_;
   next_renewal_ = sent + interval_;
 }
 

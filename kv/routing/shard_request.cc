@@ -197,7 +197,7 @@ class BatchRequest final : public CommandRequest {
     const ShardRanges& ranges = *table.ranges();
     const std::vector<BatchOp>& ops = command().ops;
     ShardId home = ranges.OwnerOf(txn::HomeHashOf(ops, *rule_));
-    if (DECREE_BUG_HOME_IS_THE_HIGHEST_ID) {
+    if (DECREE_BUG(HOME_IS_THE_HIGHEST_ID)) {
       for (const BatchOp& op : ops) home = std::max(home, ranges.OwnerOf(txn::HashSpanOf(op).last));
     }
     const bool crosses_shards = !txn::AreWithin(ops, ranges.RangeOf(home));

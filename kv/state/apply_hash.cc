@@ -25,7 +25,7 @@ std::uint64_t ExtendApplyHash(std::uint64_t hash, std::span<const RowWrite> writ
     StoreHashWord(hash, link.data());
     StoreHashWord(Hash64(write.key), &link[kWordBytes]);
     std::size_t size = 2 * kWordBytes;
-    if (write.value && !DECREE_BUG_HASH_OMITS_VALUES) {
+    if (write.value && !DECREE_BUG(HASH_OMITS_VALUES)) {
       StoreHashWord(Hash64(*write.value), &link[size]);
       size += kWordBytes;
     }

@@ -35,7 +35,7 @@ void EarliestExpiry::SetEstimate(WallMs bound) {
 
 void EarliestExpiry::OnAdded(WallMs expires_at_ms) {
   value_ = std::min(value_, expires_at_ms);
-  if (added_ && !DECREE_BUG_EXPIRY_SEARCH_MISSES_PUT) added_ = std::min(*added_, expires_at_ms);
+  if (added_ && !DECREE_BUG(EXPIRY_SEARCH_MISSES_PUT)) added_ = std::min(*added_, expires_at_ms);
 }
 
 std::optional<WallMs> EarliestExpiry::BeginSearch() {

@@ -26,7 +26,7 @@ RowDigest::Skip ForeignRows::DigestSkip() const {
   return [foreign = *this](std::string_view key, std::string_view value) {
     if (!IsEventRow(key)) {
       return key == kCompactedDepthKey ||
-             (foreign.HasRow(key) && !DECREE_BUG_FOREIGN_ROWS_DIGESTED);
+             (foreign.HasRow(key) && !DECREE_BUG(FOREIGN_ROWS_DIGESTED));
     }
     const Result<HistoryRow> event = ParseHistoryValue(value);
     return event && foreign.HasKey(event->key);

@@ -65,7 +65,7 @@ Status History::Load(const RowView& view) {
 void History::BeginBatch(WallMs now, const WatchStamp& stamp) {
   WatchLease& lease = *facts_.lease;
   const WatchLease before = lease;
-  if (lease.holder != stamp.leader && !DECREE_BUG_NEW_LEADER_IGNORES_HORIZON) {
+  if (lease.holder != stamp.leader && !DECREE_BUG(NEW_LEADER_IGNORES_HORIZON)) {
     lease.floor_ms = std::max(lease.floor_ms, lease.horizon_ms);
   }
   lease.holder = stamp.leader;
@@ -166,11 +166,11 @@ Status History::Trim(WallMs now, const ForeignRows& hidden, RowOverlay& rows) {
       return false;
     }
     left.bytes -= row->bytes;
-    if (!DECREE_BUG_HISTORY_CUT_IN_SILENCE) {
+    if (!DECREE_BUG(HISTORY_CUT_IN_SILENCE)) {
       left.whole_after = std::max(left.whole_after, row->version);
       left.whole_from_ms = std::max(left.whole_from_ms, row->event.time_ms + 1);
     }
-    const bool foreign = hidden.HasKey(row->event.key) && !DECREE_BUG_FOREIGN_EVENT_KEPT;
+    const bool foreign = hidden.HasKey(row->event.key) && !DECREE_BUG(FOREIGN_EVENT_KEPT);
     if (!foreign && prefixes_.Keeps(row->version, row->event, now)) {
       kept.push_back(
           {HistoryKey(row->version, kPrefixHistoryPrefix), std::string(row_value), true});

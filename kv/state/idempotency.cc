@@ -65,7 +65,7 @@ Result<std::optional<CommandResult>> IdempotencyTable::Admit(const OnceToken& to
   if (*row) {
     Result<Answer> known = Decode<Answer>(**row);
     if (!known) return Error(Errc::kCorruption, "malformed record: result of an idempotency key");
-    if (!HasExpired(known->expires_at_ms, now) && !DECREE_BUG_IDEMPOTENCY_KEY_FORGOTTEN) {
+    if (!HasExpired(known->expires_at_ms, now) && !DECREE_BUG(IDEMPOTENCY_KEY_FORGOTTEN)) {
       if (known->asked == token.asked) {
         SOMETIMES(idempotency_key_answered);
         if (renews) {

@@ -45,7 +45,7 @@ void KvApply::ApplyMembership(const consensus::ChosenDecree& chosen) {
   facts_.split = {divided->HalfOf(shard_), std::string()};
   if (facts_.limits) {
     facts_.limits = {facts_.limits->root_depth, facts_.time_ms, tables_.Usage(facts_.time_ms)};
-    if (!DECREE_BUG_INHERITANCE_NOT_STORED)
+    if (!DECREE_BUG(INHERITANCE_NOT_STORED))
       rows_.Put(std::string(kLimitsKey), Encode(*facts_.limits));
     tables_.UpdateQuotas(facts_);
     // A search in the background then passes the foreign rows, which a purge would do on the
@@ -53,13 +53,13 @@ void KvApply::ApplyMembership(const consensus::ChosenDecree& chosen) {
     key_expiry_.SetEstimate(key_expiry_.value());
   }
   if (facts_.split.range != divided->Upper()) return;
-  if (DECREE_BUG_CHILD_RESTARTS_VERSIONS) facts_.last_version = 0;
+  if (DECREE_BUG(CHILD_RESTARTS_VERSIONS)) facts_.last_version = 0;
 }
 
 // A sweep that is under way ends here, and compaction removes what it has left.
 void KvApply::EnterLevel4(Depth root_depth) {
   if (facts_.split.sweep_from) SOMETIMES(sweep_ended_by_the_upgrade);
-  if (DECREE_BUG_UPGRADE_FORGETS_SWEEP) facts_.split.sweep_from.reset();
+  if (DECREE_BUG(UPGRADE_FORGETS_SWEEP)) facts_.split.sweep_from.reset();
   facts_.limits = {.root_depth = root_depth};
   compacted_depth_ = std::max(root_depth, facts_.split.swept_depth());
   rows_.Put(std::string(kLimitsKey), Encode(*facts_.limits));
@@ -71,8 +71,8 @@ void KvApply::EnterLevel4(Depth root_depth) {
 CommandResult KvApply::ApplyRecount(const CommandView& command) {
   const Result<Recount> recount = Decode<Recount>(command.value);
   if (!recount || !facts_.hides_foreign_rows()) return {};
-  if (recount->depth != facts_.split.range.depth && !DECREE_BUG_RECOUNT_IGNORES_DEPTH) return {};
-  if (!facts_.split.sweep_from && !DECREE_BUG_RECOUNT_APPLIED_TWICE) return {};
+  if (recount->depth != facts_.split.range.depth && !DECREE_BUG(RECOUNT_IGNORES_DEPTH)) return {};
+  if (!facts_.split.sweep_from && !DECREE_BUG(RECOUNT_APPLIED_TWICE)) return {};
   SOMETIMES(keys_recounted);
   facts_.split.sweep_from.reset();
   facts_.keys -= recount->foreign_keys;
@@ -86,7 +86,7 @@ Result<CommandResult> KvApply::Sweep(const CommandView& command) {
   SplitFacts& split = facts_.split;
   if (!step || step->depth != split.range.depth || !split.sweep_from) return CommandResult{};
   // Some replicas may have dropped these rows already.
-  if (facts_.hides_foreign_rows() && !DECREE_BUG_LATE_SWEEP_APPLIED) return CommandResult{};
+  if (facts_.hides_foreign_rows() && !DECREE_BUG(LATE_SWEEP_APPLIED)) return CommandResult{};
   for (std::size_t i = 0; i < command.ops.size(); ++i) {
     const std::string_view key = command.ops[i].key;
     if (Owns(split.range, key)) continue;
@@ -95,7 +95,7 @@ Result<CommandResult> KvApply::Sweep(const CommandView& command) {
     if (!current->head.exists) continue;
     SOMETIMES(foreign_key_swept);
     current->live = true;  // or Forget would report an expiry
-    if (DECREE_BUG_SWEEP_LEAVES_EXPIRY_ROW) current->head.expires_at_ms = 0;
+    if (DECREE_BUG(SWEEP_LEAVES_EXPIRY_ROW)) current->head.expires_at_ms = 0;
     Forget(key, *current);
     ++removals_.keys;
     removals_.bytes += key.size() + current->head.value_bytes;
@@ -125,7 +125,7 @@ Status KvApply::ApplyCommands(const CommandBatchView& batch,
   if (header && header->clock_offset_ms) {
     SOMETIMES(clock_offset_stored);
     facts_.clock_offset_ms = *header->clock_offset_ms;
-    if (!DECREE_BUG_CLOCK_OFFSET_NOT_STORED) rows_.Write(ClockOffsetRow(facts_.clock_offset_ms));
+    if (!DECREE_BUG(CLOCK_OFFSET_NOT_STORED)) rows_.Write(ClockOffsetRow(facts_.clock_offset_ms));
   }
   if (header && *header->root_depth && !facts_.limits) EnterLevel4(**header->root_depth);
   tables_.UpdateQuotas(facts_);
@@ -164,7 +164,7 @@ Status KvApply::PurgeExpired(std::size_t limit) {
   WallMs first_left = kNoExpiry;
   const ForeignRows hidden = facts_.hidden();
   const auto visit = [&](std::string_view key, std::string_view value) {
-    if (hidden.HasRow(key) && !DECREE_BUG_FOREIGN_KEY_EXPIRES) return true;
+    if (hidden.HasRow(key) && !DECREE_BUG(FOREIGN_KEY_EXPIRES)) return true;
     const Result<ExpiryRow> row = ParseExpiryRow(key, value);
     if (!row) {
       error = row.error();
@@ -176,7 +176,7 @@ Status KvApply::PurgeExpired(std::size_t limit) {
     }
     // A locked key expires when it is released (T9).
     if (transactions_.locks().DelaysExpiry(row->key, row->expires_at_ms) &&
-        !DECREE_BUG_LOCKED_KEY_EXPIRES) {
+        !DECREE_BUG(LOCKED_KEY_EXPIRES)) {
       SOMETIMES(locked_key_overdue);
       first_left = std::min(first_left, row->expires_at_ms);
       return true;
@@ -195,7 +195,7 @@ Status KvApply::PurgeExpired(std::size_t limit) {
     ++removals_.keys;
     removals_.bytes += row.key.size() + row.value_bytes;
     Expired(row.key);
-    if (!DECREE_BUG_PURGED_ROW_REMEMBERED) heads_.Set(row.key, {});
+    if (!DECREE_BUG(PURGED_ROW_REMEMBERED)) heads_.Set(row.key, {});
     rows_.Delete(DataKey(row.key));
     rows_.Delete(std::move(row.row_key));
   }
@@ -211,8 +211,8 @@ Result<CommandResult> KvApply::RunOnce(const CommandView& command, AppliedSlot* 
   Result<std::optional<CommandResult>> known = sessions_.Admit(session, Now(), rows_);
   if (!known) return known.error();
   const bool expired = *known && (*known)->code == Errc::kSessionExpired;
-  if (DECREE_BUG_SESSION_CHECK_AT_PROPOSE && *known && !expired) return Execute(command, applied);
-  if (DECREE_BUG_EXPIRED_SESSION_EXECUTES && expired) return Execute(command, applied);
+  if (DECREE_BUG(SESSION_CHECK_AT_PROPOSE) && *known && !expired) return Execute(command, applied);
+  if (DECREE_BUG(EXPIRED_SESSION_EXECUTES) && expired) return Execute(command, applied);
   if (*known) return std::move(**known);
   Result<CommandResult> result = Execute(command, applied);
   if (result && !txn::IsTransient(*result)) sessions_.Remember(session, *result, rows_);
@@ -259,7 +259,7 @@ Result<CommandResult> KvApply::Run(const CommandView& command, AppliedSlot* appl
   }
   if (command.kind == CommandKind::kSkip) {
     facts_.last_version = std::max(facts_.last_version, command.condition.version);
-    if (facts_.limits && !DECREE_BUG_HISTORY_SURVIVES_A_RESTORE) {  // format level 4
+    if (facts_.limits && !DECREE_BUG(HISTORY_SURVIVES_A_RESTORE)) {  // format level 4
       const WallMs wall_ms = command.condition.version / kVersionsPerMs;
       history_.Invalidate(facts_.time_ms, AddMs(wall_ms, facts_.clock_offset_ms));
     }
@@ -335,7 +335,7 @@ BatchOpResult KvApply::Put(std::string_view key, std::string_view value, WallMs 
   }
   BatchOpResult result;
   result.version = ++facts_.last_version;
-  if (DECREE_BUG_DELETE_FORGETS_VERSION && !current.live) result.version = 1;
+  if (DECREE_BUG(DELETE_FORGETS_VERSION) && !current.live) result.version = 1;
   result.created = !current.live;
   result.expires_at_ms = expires_at_ms;
   if (expires_at_ms != 0) {
@@ -343,7 +343,7 @@ BatchOpResult KvApply::Put(std::string_view key, std::string_view value, WallMs 
     rows_.Put(ExpiryKey(result.expires_at_ms, key), ExpiryValue(value.size()));
   }
   rows_.Write({DataKey(key), DataValue({result.version, result.expires_at_ms, value}),
-               !current.head.exists || DECREE_BUG_ROW_TAKEN_FOR_FRESH});
+               !current.head.exists || DECREE_BUG(ROW_TAKEN_FOR_FRESH)});
   heads_.Set(key, {true, result.version, result.expires_at_ms, value.size()}, current.head);
   ++facts_.keys;
   facts_.data_bytes += key.size() + value.size();
@@ -406,7 +406,7 @@ void AddSummaryRows(const MachineFacts& facts, SessionHeaders& headers, RowBatch
   for (const auto& [client, header] : std::exchange(headers, {})) {
     batch.push_back({SessionKey(client), header ? std::optional(Encode(*header)) : std::nullopt});
   }
-  if (DECREE_BUG_APPLIED_NOT_IN_BATCH && facts.applied.value % 2 == 0) return;
+  if (DECREE_BUG(APPLIED_NOT_IN_BATCH) && facts.applied.value % 2 == 0) return;
   batch.push_back(FactsRow(facts));
 }
 

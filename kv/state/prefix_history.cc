@@ -143,7 +143,7 @@ bool PrefixHistory::Keeps(std::uint64_t version, const HistoryRow& event, WallMs
     if (!expired && prefix.bytes + bytes <= allowance_bytes_) {
       prefix.bytes += bytes;
       keeps = true;
-    } else if (!DECREE_BUG_PREFIX_OVERFLOW_NOT_NOTED) {
+    } else if (!DECREE_BUG(PREFIX_OVERFLOW_NOT_NOTED)) {
       prefix.start.MovePast(version, event.time_ms);
     }
   }

@@ -39,7 +39,7 @@ void RangeCache::OnChange(std::string_view key, const RowHead& head) {
   if (known != heads.end()) {
     known->second = head;
     if (!head.exists) heads.erase(known);
-  } else if (head.exists && !DECREE_BUG_CACHED_RANGE_MISSES_INSERT) {
+  } else if (head.exists && !DECREE_BUG(CACHED_RANGE_MISSES_INSERT)) {
     heads.emplace_back(key, head);
     added_bytes_ += sizeof heads.back() + key.size();
     if (heads.size() > kMaxKeys) entries_.erase(entry);

@@ -28,7 +28,7 @@ void RangeHeads::Finish(const RangeRead& read, RangeRows rows) {
 
 void RangeHeads::OnChange(std::string_view key, const RowHead& head, Slot slot) {
   cache_.OnChange(key, head);
-  if (DECREE_BUG_RANGE_READ_MISSES_WRITES) return;
+  if (DECREE_BUG(RANGE_READ_MISSES_WRITES)) return;
   for (const std::weak_ptr<TrackedRange>& tracked : tracked_) {
     if (const auto range = tracked.lock()) range->OnChange(key, head);
   }

@@ -123,7 +123,7 @@ std::optional<txn::RangeState> ChangeLog::Validate(const txn::RangeCheck& check,
     const std::string_view key = keys.substr(0, change.key_bytes);
     keys.remove_prefix(change.key_bytes);
     if (change.slot <= hint.as_of || !check.Covers(key)) continue;
-    if (DECREE_BUG_RANGE_HINT_MISSES_WRITES) continue;
+    if (DECREE_BUG(RANGE_HINT_MISSES_WRITES)) continue;
     SOMETIMES(range_changed_after_its_hint);
     if (IsLiveAt(change.before, now)) updated.Remove(key, change.before);
     if (IsLiveAt(change.after, now)) updated.Add(key, change.after);

@@ -25,7 +25,7 @@ const RowHead* RowHeads::Find(std::string_view key) const {
 }
 
 void RowHeads::Set(std::string_view key, const RowHead& head, const RowHead& replaced) {
-  if (!prefetched_.empty() && !DECREE_BUG_STALE_PREFETCH_USED) prefetched_.erase(key);
+  if (!prefetched_.empty() && !DECREE_BUG(STALE_PREFETCH_USED)) prefetched_.erase(key);
   ranges_.OnChange(key, head, slot_);
   changes_.Add(key, replaced, head);
   const auto known = recent_.find(key);
@@ -57,7 +57,7 @@ void RowHeads::BeginSlot(Slot slot, Slot keep_after) {
 }
 
 bool RowHeads::KnowsChangesAfter(Slot slot) const {
-  return slot >= former_after_ || DECREE_BUG_STALE_HINT_USED;
+  return slot >= former_after_ || DECREE_BUG(STALE_HINT_USED);
 }
 
 bool RowHeads::BeginPrefetch(std::string_view key, Slot slot) {

@@ -93,7 +93,7 @@ SessionTable::Sessions::iterator SessionTable::Add(std::uint64_t client,
 bool SessionTable::MayOpenImplicitly(const SessionRef& session, ApplyMoment moment) const {
   if (!moment.opens_implicit_sessions || !IsImplicit(session.opened)) return false;
   const WallMs issued_ms = IssueTimeOf(session.opened);
-  if (issued_ms <= forgotten_through_ms_ && !DECREE_BUG_FORGOTTEN_SESSION_REOPENED) {
+  if (issued_ms <= forgotten_through_ms_ && !DECREE_BUG(FORGOTTEN_SESSION_REOPENED)) {
     SOMETIMES(implicit_session_too_old);
     return false;
   }
@@ -133,7 +133,7 @@ Result<std::optional<CommandResult>> SessionTable::Admit(const SessionRef& sessi
   }
   if (!at->second.results.contains(session.sequence)) return std::optional<CommandResult>();
   SOMETIMES(session_duplicate_answered);
-  if (DECREE_BUG_RETRY_ANSWERED_FRESH) {
+  if (DECREE_BUG(RETRY_ANSWERED_FRESH)) {
     return FailedResult(Errc::kPreconditionFailed, "the condition does not hold");
   }
   Result<std::optional<std::string>> row = rows.Get(ResultKey(session.client, session.sequence));

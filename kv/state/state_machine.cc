@@ -115,7 +115,7 @@ Status KvMachine::Impl::Load() {
   transactions = *std::move(stored_transactions);
   facts = std::move(*stored).value_or(MachineFacts{.config = genesis});
   tables.UpdateQuotas(facts);
-  if (DECREE_BUG_COMPACTION_FORGOTTEN) compacted_depth = facts.split.range.depth;
+  if (DECREE_BUG(COMPACTION_FORGOTTEN)) compacted_depth = facts.split.range.depth;
   heads.Reset(facts.applied);
   key_expiry.Set(*expiry);
   behind = false;
@@ -207,7 +207,7 @@ Result<std::vector<AppliedSlot>> KvMachine::Apply(
   }
   const bool has_split = impl_->facts.split.range != apply.facts().split.range;
   // A backup's cut sees no deferred row, and must know that it has to restore the earlier range.
-  if (has_split && !DECREE_BUG_CUT_MISSES_SPLIT) batch.push_back(FactsRow(apply.facts()));
+  if (has_split && !DECREE_BUG(CUT_MISSES_SPLIT)) batch.push_back(FactsRow(apply.facts()));
   const Status written = impl_->engine.Write(std::move(batch));
   if (!written) return written.error();
   impl_->facts = apply.facts();
@@ -271,7 +271,7 @@ ColdRows KvMachine::Prefetch(const consensus::ChosenDecree& chosen) {
 // After a failure Apply reads the row itself, and reports the error if it persists.
 void KvMachine::OnPrefetched(Slot slot, std::string_view key, const StoredRow& row) {
   Result<RowHead> head = HeadOf(row);
-  if (!row && DECREE_BUG_FAILED_PREFETCH_IS_ABSENT) head = RowHead{};
+  if (!row && DECREE_BUG(FAILED_PREFETCH_IS_ABSENT)) head = RowHead{};
   if (head) impl_->heads.FinishPrefetch(key, slot, *head);
 }
 

@@ -118,7 +118,7 @@ WallMs ExpiryAfter(WallMs now, std::uint64_t ttl_ms, const KeyState& current) {
   constexpr WallMs kLatest = UINT64_MAX - 1;
   if (ttl_ms == 0) return 0;
   if (ttl_ms == kKeepTtlMs) {
-    return current.live && !DECREE_BUG_TTL_NOT_KEPT ? current.head.expires_at_ms : 0;
+    return current.live && !DECREE_BUG(TTL_NOT_KEPT) ? current.head.expires_at_ms : 0;
   }
   return now > kLatest - ttl_ms ? kLatest : now + ttl_ms;
 }
@@ -163,7 +163,7 @@ Result<Evaluation> Evaluate(const std::vector<BatchOpView>& ops,
 void ExecuteWrites(const std::vector<BatchOpView>& ops, Evaluation& evaluation, KeyStore& keys) {
   DECREE_CHECK(evaluation.result.ops.size() == evaluation.found.size());
   for (std::size_t i = 0; i < evaluation.found.size(); ++i) {
-    const bool lost = DECREE_BUG_BATCH_LOSES_ITS_LAST_OP && i > 0 && i + 1 == ops.size();
+    const bool lost = DECREE_BUG(BATCH_LOSES_ITS_LAST_OP) && i > 0 && i + 1 == ops.size();
     if (!Writes(ops[i].kind) || lost) continue;
     evaluation.result.ops[i] = ExecuteWrite(ops[i], evaluation.found[i], keys);
   }
@@ -173,7 +173,7 @@ Result<CommandResult> RunBatch(const std::vector<BatchOpView>& ops, KeyStore& ke
   Result<Evaluation> evaluation = Evaluate(ops, {}, keys);
   if (!evaluation) return evaluation.error();
   LimitValues(evaluation->result, keyed);
-  if (evaluation->result.code == Errc::kOk || DECREE_BUG_BATCH_CHECKS_AS_IT_GOES) {
+  if (evaluation->result.code == Errc::kOk || DECREE_BUG(BATCH_CHECKS_AS_IT_GOES)) {
     SOMETIMES(batch_executed);
     ExecuteWrites(ops, *evaluation, keys);
   }

@@ -108,7 +108,7 @@ void Coordinator::Divide(std::vector<BatchOp> ops, const ShardRanges& ranges, Sh
     add(owner, i, check.Within(owner).ToOp());
     while (owner.last() < span.last) {
       owner = ranges.RangeOf(ranges.OwnerOf(owner.last() + 1));
-      if (DECREE_BUG_RANGE_SKIPS_THE_CHILD && owner.shard.value >= roots_ && owner.shard != home)
+      if (DECREE_BUG(RANGE_SKIPS_THE_CHILD) && owner.shard.value >= roots_ && owner.shard != home)
         continue;
       add(owner, i, check.Within(owner).ToOp());
     }
@@ -162,7 +162,7 @@ std::optional<std::vector<Coordinator::Committed>> Coordinator::ParticipantsOf(
     if (&part == &parts_.back()) return {};
     Committed& participant = participants[static_cast<std::size_t>(owner - ranges.begin())];
     std::ranges::copy(part.positions, std::back_inserter(participant.positions));
-    if (!DECREE_BUG_RESULTS_MERGED_BY_NEW_RANGES) std::ranges::sort(participant.positions);
+    if (!DECREE_BUG(RESULTS_MERGED_BY_NEW_RANGES)) std::ranges::sort(participant.positions);
     // Both halves check a range that their parent checked once.
     Positions& positions = participant.positions;
     positions.erase(std::unique(positions.begin(), positions.end()), positions.end());
@@ -252,7 +252,7 @@ bool Coordinator::Collect(std::vector<Answer>& answers) {
       NoteFailure(parts_[i].shard, answer);
     }
   }
-  if (withheld && result_.code == Errc::kOk && !DECREE_BUG_WITHHELD_VALUES_IGNORED) {
+  if (withheld && result_.code == Errc::kOk && !DECREE_BUG(WITHHELD_VALUES_IGNORED)) {
     RaiseValueLimits(std::move(sizes));
   }
   return failure_code_ == Errc::kOk;
@@ -299,7 +299,7 @@ Output Coordinator::OnRead(std::vector<Answer>& answers) {
   const bool complete = Collect(answers);
   if (result_.code != Errc::kOk) return End(std::move(result_));
   if (!complete) return EndFailedRead();
-  if (DECREE_BUG_READS_NOT_VALIDATED) return End(std::move(result_));
+  if (DECREE_BUG(READS_NOT_VALIDATED)) return End(std::move(result_));
   return ReadRound(Phase::kValidate);
 }
 
@@ -340,7 +340,7 @@ Output Coordinator::OnPrepared(std::vector<Answer>& answers) {
   if (has_splits && decide.others.code == Errc::kOk) decide.others.detail = Encode(depths);
   if (evaluated) decide.positions = parts_.back().positions;
   Command command = StepCommand(decide, evaluated ? parts_.back().ops : std::vector<BatchOp>());
-  if (!DECREE_BUG_DECISION_WITHOUT_SESSION) command.session = session_;
+  if (!DECREE_BUG(DECISION_WITHOUT_SESSION)) command.session = session_;
   command.once = once_;
   phase_ = Phase::kDecide;
   return {.round = {{Call::Kind::kDecide, home(), Encode(command), home_depth()}}};

@@ -10,7 +10,7 @@ Result<CommandResult> Home::OnDecide(const Decide& decide, const std::vector<Bat
                                      const LockTable& locks, const ShardContext& shard,
                                      bool keyed) {
   const Attempt& attempt = decide.attempt;
-  if (DECREE_BUG_DECIDE_OVERRULES_ABORT) OnForget({{attempt.id}}, shard);
+  if (DECREE_BUG(DECIDE_OVERRULES_ABORT)) OnForget({{attempt.id}}, shard);
   // The first decision stands (T4). After the deadline, no record means abort (T7).
   if (const auto known = decisions_.find(attempt.id); known != decisions_.end()) {
     SOMETIMES(decide_after_abort);
@@ -59,7 +59,7 @@ CommandResult Home::OnForget(const Forget& forget, const ShardContext& shard) {
   for (const AttemptId& id : forget.ids) {
     const auto known = decisions_.find(id);
     if (known == decisions_.end()) continue;
-    const bool overruled = DECREE_BUG_DECIDE_OVERRULES_ABORT && !known->second.committed();
+    const bool overruled = DECREE_BUG(DECIDE_OVERRULES_ABORT) && !known->second.committed();
     if (shard.now() <= known->second.deadline_ms && !overruled) continue;
     decisions_.erase(known);
     shard.records.RemoveDecision(id);

@@ -48,14 +48,14 @@ void LockTable::Add(Intent intent) {
   const AttemptId id = intent.attempt.id;
   for (std::size_t i = 0; i < intent.ops.size(); ++i) {
     if (IsRange(intent.ops[i].kind)) {
-      if (DECREE_BUG_RANGE_LOCK_NOT_TAKEN) continue;
+      if (DECREE_BUG(RANGE_LOCK_NOT_TAKEN)) continue;
       RangeCheck check = RangeCheck::Of(intent.ops[i]);
-      const WallMs expiry = DECREE_BUG_RANGE_KEY_EXPIRES ? 0 : intent.found[i].head.expires_at_ms;
+      const WallMs expiry = DECREE_BUG(RANGE_KEY_EXPIRES) ? 0 : intent.found[i].head.expires_at_ms;
       ranges_.push_back({{check.span, std::move(check.range)}, {false, expiry, {id}}});
       continue;
     }
     const bool writes = Writes(intent.ops[i].kind);
-    if (!writes && DECREE_BUG_READ_LOCK_NOT_TAKEN) continue;
+    if (!writes && DECREE_BUG(READ_LOCK_NOT_TAKEN)) continue;
     Lock& lock = locks_[intent.ops[i].key];
     if (lock.holders.empty() || lock.holders.back() != id) lock.holders.push_back(id);
     lock.exclusive = lock.exclusive || writes;
@@ -106,7 +106,7 @@ bool LockTable::Blocks(std::string_view key, bool writes, WallMs now) const {
 bool LockTable::Blocks(const std::vector<BatchOpView>& ops, WallMs now) const {
   return !empty() && std::ranges::any_of(ops, [&](const BatchOpView& op) {
     if (!IsRange(op.kind)) return Blocks(op.key, Writes(op.kind), now);
-    if (DECREE_BUG_RANGE_IGNORES_INTENTS) return false;
+    if (DECREE_BUG(RANGE_IGNORES_INTENTS)) return false;
     return !Blockers({.ranges = {RangeCheck::Of(op).range}}, now).empty();
   });
 }

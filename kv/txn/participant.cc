@@ -53,7 +53,7 @@ Result<CommandResult> Participant::OnPrepare(const Prepare& prepare,
     return own->answer;
   }
   DropExpiredFences(shard);
-  if (!fences_.empty() && !DECREE_BUG_FENCE_IGNORED) {
+  if (!fences_.empty() && !DECREE_BUG(FENCE_IGNORED)) {
     return FailedResult(Errc::kBusy, "a backup is pausing batches across shards; retry later");
   }
   if (locks_.bytes() >= shard.limit_scale * kMaxIntentBytes || !shard.records.HasRoomForResults()) {
@@ -80,7 +80,7 @@ Result<CommandResult> Participant::OnResolve(const Resolve& resolve, const Shard
     Intent intent = locks_.Remove(resolve.id);
     shard.records.RemoveIntent(resolve.id);
     // An intent from another position is a late duplicate of a prepare that was resolved before.
-    const bool named = resolve.commit == intent.position || DECREE_BUG_LATE_PREPARE_COMMITTED;
+    const bool named = resolve.commit == intent.position || DECREE_BUG(LATE_PREPARE_COMMITTED);
     if (resolve.commit && named) return Commit(std::move(intent), shard);
   }
   if (!resolve.commit) return CommandResult{};

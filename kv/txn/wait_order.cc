@@ -14,7 +14,7 @@ WaitOrder::Verdict WaitOrder::Next(const AccessSet& access, Age age, bool takes_
   for (const Intent* holder : blockers) {
     stuck = stuck || holder->IsOverdue(now_);
     // A holder of the same age is an earlier attempt of the same batch.
-    const bool younger = holder->attempt.age >= age && !DECREE_BUG_HOLDER_NEVER_WOUNDED;
+    const bool younger = holder->attempt.age >= age && !DECREE_BUG(HOLDER_NEVER_WOUNDED);
     if (younger) verdict.wounded.push_back(holder->attempt);
   }
   // An overdue holder's home may be down for long. Its waiters must not stop work on other keys.

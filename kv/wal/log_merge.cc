@@ -16,7 +16,7 @@ void LogMerge::Add(const consensus::Persist& record) {
   for (const consensus::Vote& vote : record.votes) {
     if (chosen_.contains(vote.slot)) continue;
     const auto [it, fresh] = votes_.try_emplace(vote.slot, vote);
-    if (DECREE_BUG_REPLAY_LOWEST_VOTE && it->second.ballot < vote.ballot) continue;
+    if (DECREE_BUG(REPLAY_LOWEST_VOTE) && it->second.ballot < vote.ballot) continue;
     if (!fresh && it->second.ballot < vote.ballot) {
       SOMETIMES(log_vote_superseded);
       it->second = vote;
@@ -25,7 +25,7 @@ void LogMerge::Add(const consensus::Persist& record) {
 }
 
 void LogMerge::Trim(Slot slot) {
-  if (DECREE_BUG_TRIM_ONE_TOO_MANY) slot = slot.Next();
+  if (DECREE_BUG(TRIM_ONE_TOO_MANY)) slot = slot.Next();
   trimmed_ = std::max(trimmed_, slot);
   votes_.erase(votes_.begin(), votes_.upper_bound(slot));
   chosen_.erase(chosen_.begin(), chosen_.upper_bound(slot));

@@ -71,7 +71,7 @@ Result<SegmentScan> ReplaySegment(const LogSegments& segments, const Result<Segm
       [&](const LogRecord& record) { return Replay(segments, sequence, record, book); });
   if (!scan) return scan.error();
   // A segment was complete and synced before the next one began, so only the last one can be torn.
-  if (DECREE_BUG_CORRUPT_IS_ABSENT) return scan;
+  if (DECREE_BUG(CORRUPT_IS_ABSENT)) return scan;
   if (scan->damaged || (!last && !scan->complete)) {
     return Damaged(segments, sequence, scan->end, "damaged record");
   }

@@ -130,7 +130,7 @@ bool FileLog::RecycleOldest() {
 Result<bool> FileLog::CollectVotes(std::uint64_t sequence, Items* items) {
   // Faster than the log grows.
   const std::uint64_t piece = std::max(options_.segment_bytes / 16, 2 * written_);
-  if (book_.LiveBytes(sequence) == 0 || DECREE_BUG_SEGMENT_RECYCLED_EARLY) {
+  if (book_.LiveBytes(sequence) == 0 || DECREE_BUG(SEGMENT_RECYCLED_EARLY)) {
     collecting_.reset();
     return true;
   }

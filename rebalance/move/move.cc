@@ -208,7 +208,7 @@ std::optional<std::string> Situation::Problem() const {
 // its node reports it.
 Action Situation::RollBack() const {
   DECREE_CHECK(move_.cancelled && !Sealed());
-  if (!Removed() && !DECREE_BUG_ROLLBACK_DESTROYS_FIRST) {
+  if (!Removed() && !DECREE_BUG(ROLLBACK_DESTROYS_FIRST)) {
     if (!view_.leader) return Wait("no leader to take the learner away");
     // Before the stage add_learner nobody proposed one, so there is nothing to take away, unless
     // the target was a learner before this move.
@@ -271,7 +271,7 @@ Action Situation::AwaitCatchUp() const {
 Action Situation::Verify() const {
   DECREE_CHECK(move_.target.replica && !move_.paused);
   if (!view_.leader || !view_.target) return Wait("leader or target does not answer");
-  if (DECREE_BUG_DIGESTS_NOT_COMPARED) return AfterDigests({});
+  if (DECREE_BUG(DIGESTS_NOT_COMPARED)) return AfterDigests({});
   if (!view_.mark) return Do(ActionKind::kMark, "no common slot yet");
   const std::string* ours = DigestAt(view_.target, view_.mark);
   if (!ours) return Wait("no digest of the target yet");
@@ -289,7 +289,7 @@ Action Situation::Verify() const {
 // Source and leader may be the very replica that sent the snapshot, and then they prove nothing.
 // Only voters that respond and are about to report are waited for.
 std::optional<Action> Situation::CompareOtherVoters(const std::string& ours) const {
-  if (DECREE_BUG_SENDER_TRUSTED) return std::nullopt;
+  if (DECREE_BUG(SENDER_TRUSTED)) return std::nullopt;
   bool pending = false;
   for (const consensus::Member& voter : view_.leader->config.voters) {
     const std::optional<ReplicaStatus> status = StatusOf(voter.id);
@@ -497,7 +497,7 @@ std::optional<Action> Situation::MoveLeaderAway() const {
 
 // Step 10: only when EpochStart is chosen is the source dispensable.
 Action Situation::Activate() const {
-  if (DECREE_BUG_SOURCE_DESTROYED_EARLY && newest_) {
+  if (DECREE_BUG(SOURCE_DESTROYED_EARLY) && newest_) {
     Action early = Advance(Stage::kPublish, "the Seal is chosen");
     early.advance.members = newest_->config;
     return early;

@@ -68,9 +68,9 @@ NextMembers MembersAfter(const MoveRecord& move, const consensus::Config& config
   const std::size_t least = move.sheds() ? 1 : config.voters.size();
   const std::size_t wanted = std::max<std::size_t>(facts.wanted, least);
   const std::size_t votes = VotesOf(std::min(wanted, able.size()));
-  while (!DECREE_BUG_VOTES_IGNORE_ZONES && ExchangeVote(able, votes, facts.zones)) {
+  while (!DECREE_BUG(VOTES_IGNORE_ZONES) && ExchangeVote(able, votes, facts.zones)) {
   }
-  if (votes == 1 && !DECREE_BUG_MAINTENANCE_KEEPS_VOTE) {
+  if (votes == 1 && !DECREE_BUG(MAINTENANCE_KEEPS_VOTE)) {
     const auto in_service = std::ranges::find_if(
         able, [&](const auto& member) { return !facts.maintained.contains(member.node); });
     if (in_service != able.end()) std::iter_swap(able.begin(), in_service);

@@ -155,7 +155,7 @@ class SplitSituation {
   // X9: the twins may hold the only copy of the child until RemoveLearner is chosen. One that
   // cannot be reached goes when its node reports it.
   Action RollBack() const {
-    if (!Removed() && move_.stage > Stage::kIntent && !DECREE_BUG_TWINS_DESTROYED_FIRST) {
+    if (!Removed() && move_.stage > Stage::kIntent && !DECREE_BUG(TWINS_DESTROYED_FIRST)) {
       if (!view_.leader) return WaitFor("no leader to take the twins away");
       return WithTwins(Act(ActionKind::kRemoveLearner, "rolling back"));
     }

@@ -62,7 +62,8 @@ class FirstLayout {
 }  // namespace
 
 void PlacementState::PlaceFirstReplicas() {
-  FirstLayout(nodes_).Place(placement_, DECREE_BUG_PLACEMENT_FOUNDED_ALONE ? 1 : PlacementCopies());
+  FirstLayout(nodes_).Place(placement_,
+                            DECREE_BUG(PLACEMENT_FOUNDED_ALONE) ? 1 : PlacementCopies());
   TouchShard(kPlacementShard);
   FirstLayout layout(nodes_);
   for (ShardRecord& shard : shards_) {
@@ -100,8 +101,8 @@ FoundingDisk FindFoundingDisk(const Founding& founding, const DiskRecord& disk) 
   for (const NodeRecord& founder : founding.nodes) {
     id = id.Next();
     for (const DiskRecord& listed : founder.disks) {
-      const bool same = DECREE_BUG_WIPED_FOUNDER_VOTES ? listed.path == disk.path
-                                                       : listed.incarnation == disk.incarnation;
+      const bool same = DECREE_BUG(WIPED_FOUNDER_VOTES) ? listed.path == disk.path
+                                                        : listed.incarnation == disk.incarnation;
       if (same) return {id, listed.incarnation};
     }
   }

@@ -227,7 +227,8 @@ MoveVerify PlacementState::VerificationOf(ShardId shard) const {
 // The group tolerates as many failures as a shard. Releases before format level 5 refuse a fourth
 // replica, and all replicas must apply a command alike.
 std::uint32_t PlacementState::PlacementCopies() const {
-  if (format_level_ < kFormatLevel5 || DECREE_BUG_PLACEMENT_STAYS_AT_THREE) return kPlacementCopies;
+  if (format_level_ < kFormatLevel5 || DECREE_BUG(PLACEMENT_STAYS_AT_THREE))
+    return kPlacementCopies;
   return std::max(kPlacementCopies, static_cast<std::uint32_t>(VotesOf(settings_.replicas)));
 }
 

@@ -33,7 +33,7 @@ CommandResult PlacementState::On(const BootstrapAtLevel& change, const Moment& n
 // A node that has an id is a member, and was checked when it joined or when the level rose.
 CommandResult PlacementState::On(const RegisterNode& change, const Moment& now) {
   const bool unchecked = !change.node.id && format_level_ > kFirstFormatLevel;
-  if (unchecked && !DECREE_BUG_OLD_NODE_JOINS) return LevelChanged();
+  if (unchecked && !DECREE_BUG(OLD_NODE_JOINS)) return LevelChanged();
   return Register(change, now);
 }
 
@@ -46,7 +46,7 @@ CommandResult PlacementState::On(const RaiseFormatLevel& change, const Moment& /
     return Refuse(Errc::kConflict, "a node joined or was removed meanwhile; try again");
   }
   SOMETIMES(format_level_raised);
-  if (DECREE_BUG_FINALIZE_TURNS_SPLIT_ON) SetSplitSettings({.automatic = true});
+  if (DECREE_BUG(FINALIZE_TURNS_SPLIT_ON)) SetSplitSettings({.automatic = true});
   SetFormatLevel(change.level);
   return Accept();
 }

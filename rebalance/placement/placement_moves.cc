@@ -199,7 +199,7 @@ void PlacementState::FollowEpoch(const MoveRecord& move, Epoch next) {
 CommandResult PlacementState::On(const StartMove& change, const Moment& now) {
   ShardRecord* shard = MutableShard(change.shard);
   if (!shard) return Refuse(Errc::kImpossible, "no " + ShardName(change.shard));
-  if (shard->active_move && !DECREE_BUG_SECOND_MOVE_TAKEN) {
+  if (shard->active_move && !DECREE_BUG(SECOND_MOVE_TAKEN)) {
     SOMETIMES(placement_second_move_refused);
     return Refuse(Errc::kConflict, "move " + ToString(shard->active_move) + " of " +
                                        ShardName(change.shard) + " is running");
@@ -229,14 +229,14 @@ CommandResult PlacementState::Start(const StartMove& change, ShardRecord& shard,
   move.cause = change.cause;
   move.reason = change.reason;
   move.approved = approved;
-  if (!DECREE_BUG_REPLICA_ID_REUSED) {
+  if (!DECREE_BUG(REPLICA_ID_REUSED)) {
     shard.last_replica = std::max(shard.last_replica, move.target.replica);
   }
   return AddMove(std::move(move), shard, now);
 }
 
 CommandResult PlacementState::AddMove(MoveRecord move, ShardRecord& shard, const Moment& now) {
-  if (!DECREE_BUG_MOVE_ID_REUSED || !last_move_) last_move_ = last_move_.Next();
+  if (!DECREE_BUG(MOVE_ID_REUSED) || !last_move_) last_move_ = last_move_.Next();
   move.id = last_move_;
   move.shard = shard.id;
   move.created_ms = now.time_ms;

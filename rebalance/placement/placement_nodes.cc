@@ -32,7 +32,7 @@ std::vector<DiskRecord> MergeDisks(const NodeRecord& known, const NodeRecord& to
       const std::uint64_t capacity = disk.capacity_bytes;
       const DiskUse use = disk.use;
       disk = *said;
-      if (!DECREE_BUG_RESTART_ENDS_DISK_DRAIN) disk.use = use;
+      if (!DECREE_BUG(RESTART_ENDS_DISK_DRAIN)) disk.use = use;
       disk.missing_since_ms = 0;
       if (disk.capacity_bytes == 0) disk.capacity_bytes = capacity;  // it does not answer just now
     } else if (disk.state == DiskState::kOk) {
@@ -353,7 +353,7 @@ CommandResult PlacementState::On(const SetDiskUse& change, const Moment& /*now*/
     return Refuse(Errc::kImpossible, name + " was removed");
   }
   if (change.use == DiskUse::kRemoved) {
-    if (HoldsReplicas(node.id, disk.incarnation) && !DECREE_BUG_USED_DISK_REMOVED) {
+    if (HoldsReplicas(node.id, disk.incarnation) && !DECREE_BUG(USED_DISK_REMOVED)) {
       return Refuse(Errc::kImpossible, name + " still holds replicas; drain it first");
     }
     const auto remains = [&](const DiskRecord& other) {

@@ -78,7 +78,7 @@ CommandResult PlacementState::On(const StartSplit& change, const Moment& now) {
     twin.replica = shard.last_replica = NextReplicaOf(shard);
     move.split->twins.push_back(twin);
   }
-  if (DECREE_BUG_TWIN_IDS_REUSED) shard.last_replica = last_before;
+  if (DECREE_BUG(TWIN_IDS_REUSED)) shard.last_replica = last_before;
   return AddMove(std::move(move), shard, now);
 }
 

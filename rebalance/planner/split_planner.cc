@@ -144,7 +144,7 @@ bool IsLopsided(const ClusterView& view, ShardId shard, const MoveRecord& split)
 std::optional<std::pair<std::string, std::string>> WhyLeftAlone(const ClusterView& view,
                                                                 ShardId shard, SplitCause cause) {
   if ((cause == SplitCause::kLoad || cause == SplitCause::kSaturation) &&
-      LoadOfShard(view, shard).hot_tag && !DECREE_BUG_HOT_TAG_IGNORED) {
+      LoadOfShard(view, shard).hot_tag && !DECREE_BUG(HOT_TAG_IGNORED)) {
     return {{"hot_tag", "most requests are for one key or tag, which a split cannot divide"}};
   }
   if (view.differing.contains(shard)) return {{"unhealthy", "its replicas differ"}};
@@ -387,7 +387,7 @@ std::optional<SplitObstacle> FindSplitObstacle(const ClusterView& view, ShardId 
     return SplitObstacle{"sweeping",
                          {Errc::kConflict, name + " is still removing the keys of its last split"}};
   }
-  if (force || view.old_client.empty() || DECREE_BUG_OLD_CLIENTS_IGNORED) return std::nullopt;
+  if (force || view.old_client.empty() || DECREE_BUG(OLD_CLIENTS_IGNORED)) return std::nullopt;
   return SplitObstacle{
       "old_clients",
       {Errc::kImpossible, "a client library at " + view.old_client +
@@ -398,7 +398,7 @@ std::optional<SplitObstacle> FindSplitObstacle(const ClusterView& view, ShardId 
 void SplitPlanner::Observe(const ClusterView& view) {
   if (!first_observed_ms_) {
     first_observed_ms_ = view.time_ms;
-    if (!DECREE_BUG_SPLIT_WAITS_FORGOTTEN) waits_ = inherited_ = view.state->split_waits();
+    if (!DECREE_BUG(SPLIT_WAITS_FORGOTTEN)) waits_ = inherited_ = view.state->split_waits();
   }
   waits_ = FindCauses(view, waits_);
   std::erase_if(inherited_, [&](const auto& wait) { return waits_.contains(wait.first); });

@@ -85,7 +85,7 @@ Status VisitRows(const store::RowView& rows, const ShardRange& range,
     PauseIfExiting();
     if (!cursor->key().starts_with(first)) break;
     const bool foreign = store::ForeignRows(range).HasRow(cursor->key());
-    if (foreign && !DECREE_BUG_BACKUP_READS_FOREIGN_ROWS) continue;
+    if (foreign && !DECREE_BUG(BACKUP_READS_FOREIGN_ROWS)) continue;
     const Result<store::DataRow> row = store::ParseDataValue(cursor->value());
     if (!row) return row.error();
     visit({cursor->key().substr(first.size()), row->value,

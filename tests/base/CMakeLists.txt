@@ -1,7 +1,7 @@
 file(GLOB sources CONFIGURE_DEPENDS *_test.cc)
 list(FILTER sources EXCLUDE REGEX "/process_exit_test\\.cc$")
 if(sources)
-  decree_test(base_test SOURCES ${sources} DEPS decree_base)
+  decree_test(base_test SOURCES ${sources} DEPS decree_base decree_planted_bugs)
   decree_threads(base_test)
 endif()
 

@@ -4,6 +4,8 @@
 
 #include <set>
 
+#include "tests/support/planted_bugs.h"
+
 namespace decree {
 namespace {
 
@@ -20,12 +22,12 @@ TEST(BugTest, EveryBugHasANameOfItsOwnAndSaysWhatItBreaks) {
 TEST(BugTest, NoneIsAwakeUnlessChosen) {
   const PlantedBug& first = PlantedBugs().front();
   ASSERT_EQ(first.name, "REPLY_BEFORE_FSYNC");
-  EXPECT_FALSE(DECREE_BUG_REPLY_BEFORE_FSYNC);
+  EXPECT_FALSE(DECREE_BUG(REPLY_BEFORE_FSYNC));
   EXPECT_EQ(ChooseBug(first.name), kBugsPlanted);
-  EXPECT_EQ(DECREE_BUG_REPLY_BEFORE_FSYNC, kBugsPlanted);
-  EXPECT_FALSE(DECREE_BUG_PROMISE_NOT_PERSISTED);
+  EXPECT_EQ(DECREE_BUG(REPLY_BEFORE_FSYNC), kBugsPlanted);
+  EXPECT_FALSE(DECREE_BUG(PROMISE_NOT_PERSISTED));
   EXPECT_TRUE(ChooseBug(""));
-  EXPECT_FALSE(DECREE_BUG_REPLY_BEFORE_FSYNC);
+  EXPECT_FALSE(DECREE_BUG(REPLY_BEFORE_FSYNC));
   EXPECT_FALSE(ChooseBug("NO_SUCH_BUG"));
 }
 

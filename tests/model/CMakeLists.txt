@@ -4,15 +4,15 @@ list(APPEND model_sources ../consensus/bare_host.cc ../consensus/describe.cc
   ../support/invariants.cc)
 decree_library(decree_model SOURCES ${model_sources} DEPS decree_consensus)
 decree_test(model_test SOURCES model_test.cc DEPS decree_model)
-decree_program(model-check COLD main.cc DEPS decree_model CLI11::CLI11)
+decree_program(model-check COLD main.cc DEPS decree_model decree_planted_bugs CLI11::CLI11)
 
 # The same once more with the planted bugs, whatever the build: only the core has to be compiled
 # for it.
 file(GLOB core_sources CONFIGURE_DEPENDS ${DECREE_SOURCE_DIR}/kv/base/*.cc
   ${DECREE_SOURCE_DIR}/consensus/*.cc)
 list(FILTER core_sources EXCLUDE REGEX "/url.cc$")
-decree_library(decree_model_bugs COLD ${core_sources} ${model_sources}
-  DEPS Boost::headers PkgConfig::XXHASH)
+decree_library(decree_model_bugs SOURCES ../support/planted_bugs.cc
+  COLD ${core_sources} ${model_sources} DEPS Boost::headers PkgConfig::XXHASH)
 target_compile_definitions(decree_model_bugs PUBLIC DECREE_BUGS)
 decree_test(model_bugs_test SOURCES model_bugs_test.cc DEPS decree_model_bugs)
 decree_program(model-check-bugs COLD main.cc DEPS decree_model_bugs CLI11::CLI11)

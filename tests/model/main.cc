@@ -4,11 +4,11 @@
 #include <cstdio>
 #include <string>
 
-#include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "tests/model/planted.h"
 #include "tests/model/recovery.h"
 #include "tests/model/search.h"
+#include "tests/support/planted_bugs.h"
 
 namespace decree::consensus::model {
 namespace {

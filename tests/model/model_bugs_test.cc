@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include "kv/base/bug.h"
 #include "tests/model/planted.h"
+#include "tests/support/planted_bugs.h"
 
 namespace decree::consensus::model {
 namespace {

@@ -44,11 +44,11 @@ def operands(code, statement):
         return []
     if re.match(r"\)\s*SOMETIMES\(", code[positions[-1]:]):
         return []
-    if "&&" in outer and re.search(r"(?<!!)DECREE_BUG_", outer):
+    if "&&" in outer and re.search(r"(?<!!)DECREE_BUG", outer):
         return []
     bounds = zip([positions[0]] + [cut + 2 for cut in cuts], cuts + [positions[-1]])
     return [(begin, end) for begin, end in bounds
-            if "DECREE_BUG_" not in code[begin:end]
+            if "DECREE_BUG" not in code[begin:end]
             and code[begin:end].strip() not in ("true", "false")]
 
 

@@ -18,8 +18,8 @@ class ConditionsTest(unittest.TestCase):
 
     def test_what_is_left_out(self):
         self.assertEqual(found('// if (a)\nf("if (b)"); if (auto c = d) return e;'), [])
-        self.assertEqual(found("if (a) SOMETIMES(b); if (DECREE_BUG_C && d) while (true);"), [])
-        self.assertEqual(found("if (a && !DECREE_BUG_B) return c && d ? e : f;"), ["a"])
+        self.assertEqual(found("if (a) SOMETIMES(b); if (DECREE_BUG(C) && d) while (true);"), [])
+        self.assertEqual(found("if (a && !DECREE_BUG(B)) return c && d ? e : f;"), ["a"])
 
     def test_wrapping_keeps_the_lines(self):
         text = "if (a ||\n    b) c();"

@@ -9,7 +9,8 @@ list(APPEND sim_sources ${DECREE_SOURCE_DIR}/tests/consensus/describe.cc)
 decree_alone(workload/load.cc scenarios/scenario_moves_test.cc)
 decree_library(decree_sim_world COLD ${sim_sources}
   DEPS decree_node_core decree_sim_fs decree_linearizability Boost::json)
-decree_program(decree-sim COLD runner/main.cc DEPS decree_sim_world CLI11::CLI11)
+decree_program(decree-sim COLD runner/main.cc DEPS decree_sim_world decree_planted_bugs
+  CLI11::CLI11)
 file(GLOB_RECURSE test_sources CONFIGURE_DEPENDS *_test.cc)
 decree_test(sim_test SOURCES ${test_sources} DEPS decree_sim_world)
 decree_in_every_stage(sim_test)

@@ -1,4 +1,7 @@
 # In-memory storage and the consensus invariant checker, shared by the tests and the simulator.
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
+list(FILTER sources EXCLUDE REGEX "/planted_bugs\\.cc$")
+# Only this library reads the list, so that a new bug relinks few programs.
+decree_library(decree_planted_bugs COLD planted_bugs.cc)
 decree_alone(mem_log.cc)
 decree_library(decree_test_support COLD ${sources} DEPS decree_store)

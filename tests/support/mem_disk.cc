@@ -181,7 +181,7 @@ class MemStaging : public Staging {
     if (Status closed = CheckClosed(*open_, key_); !closed) return closed.error();
     committed_ = true;
     files_.clear();
-    if (DECREE_BUG_IMPORT_KEEPS_OLD_ROWS) rows->merge(core_->image.rows[key_]);
+    if (DECREE_BUG(IMPORT_KEEPS_OLD_ROWS)) rows->merge(core_->image.rows[key_]);
     core_->image.rows[key_] = *std::move(rows);
     core_->image.row_bytes.reset();
     core_->image.damaged_rows.erase(key_);

@@ -283,14 +283,18 @@ def planted_bugs(tree):
     for path in tree.paths(*CXX):
         if path.startswith("tests/support/") \
                 or not path.startswith(("tests/", "bench/", "kv/base/bug")):
-            for line, name in find_all(r"\bDECREE_BUG_\w+", cxx.strip(tree.files[path])):
-                used.setdefault(name[len("DECREE_BUG_"):], {})[path] = line
+            for line, name in find_all(r"(?<=\bDECREE_BUG\()\w+", cxx.strip(tree.files[path])):
+                used.setdefault(name, {})[path] = line
     for name, where in listed.items():
         if sorted(used.get(name, {})) != sorted(where):
             yield source, 1, f"{name} stands in {sorted(used.get(name, {}))}, not in {where}"
     for name in used.keys() - listed.keys():
         for path, line in used[name].items():
-            yield path, line, f"DECREE_BUG_{name} is not in {source}"
+            yield path, line, f"DECREE_BUG({name}) is not in {source}"
+    for path in tree.paths(*CXX):
+        if path != "tests/support/planted_bugs.cc":
+            for line, _ in find_all(f'#include "{source}"', tree.files[path]):
+                yield path, line, "includes the list of bugs, so each new bug would recompile it"
 
 
 ALL = [include_edges, one_way_includes, test_imports,

@@ -105,13 +105,14 @@ CASES = [
      ":2: an"),
     (rules.cmake_options, {"CMakeLists.txt": 'set(C "" CACHE STRING "c")\n'}, "before it: C"),
     (rules.cmake_options, {"CMakeLists.txt": 'set(C "c")\nset(DECREE_C "" CACHE PATH "")\n'}, None),
-    (rules.planted_bugs, {"kv/base/bug_list.h": _BUG, "consensus/a.cc": "if (DECREE_BUG_A) b();\n"},
+    (rules.planted_bugs, {"kv/base/bug_list.h": _BUG, "consensus/a.cc": "if (DECREE_BUG(A)) b;\n"},
      None),
-    (rules.planted_bugs, {"kv/base/bug_list.h": _BUG, "consensus/a.cc": "// DECREE_BUG_A\n"},
+    (rules.planted_bugs, {"kv/base/bug_list.h": _BUG, "consensus/a.cc": "// DECREE_BUG(A)\n"},
      "A stands in []"),
-    (rules.planted_bugs, {"kv/base/bug_list.h": _BUG, "consensus/b.cc": "if (DECREE_BUG_A) b();\n"},
+    (rules.planted_bugs, {"kv/base/bug_list.h": _BUG, "consensus/b.cc": "if (DECREE_BUG(A)) b;\n"},
      "A stands in ['consensus/b.cc']"),
-    (rules.planted_bugs, {"consensus/a.cc": "if (DECREE_BUG_B) c();\n"}, "DECREE_BUG_B is not in"),
+    (rules.planted_bugs, {"consensus/a.cc": "if (DECREE_BUG(B)) c;\n"}, "DECREE_BUG(B) is not in"),
+    (rules.planted_bugs, {"kv/base/bug.h": '#include "kv/base/bug_list.h"\n'}, "would recompile"),
 ]
 
 

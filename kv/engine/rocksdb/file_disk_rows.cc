@@ -64,7 +64,7 @@ Status FileDiskRows::Prepare(bool create) {
   if (!create && !MayExist(*files_, rows_)) {
     return Error(Errc::kCorruption, rows_ + ": missing from the data directory");
   }
-  if (!DECREE_BUG_STAGING_KEPT) {
+  if (!DECREE_BUG(STAGING_KEPT)) {
     if (Status removed = files_->RemoveTree(staging_); !removed) return removed;
   }
   if (Status made = files_->MakeDirectory(rows_); !made) return made;
@@ -249,7 +249,7 @@ Status FileDiskRows::FinishReplace(const std::string& path) {
   if (!*is_decided) return {};
   const Result<bool> has_old = files_->Exists(path);
   if (!has_old) return has_old.error();
-  if (*has_old && !DECREE_BUG_IMPORT_KEEPS_OLD_ROWS) {
+  if (*has_old && !DECREE_BUG(IMPORT_KEEPS_OLD_ROWS)) {
     if (Status moved = MoveAside(path); !moved) return moved;
   }
   return files_->Rename(decided, path);

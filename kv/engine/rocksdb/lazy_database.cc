@@ -176,7 +176,7 @@ void LazyDatabase::Close(std::uint64_t changes) {
     if (layers_.writable) database = layers_.writable->database();
     if (!is_unused()) return;
   }
-  const bool flush = database->unflushed_bytes() > 0 && !DECREE_BUG_IDLE_DATABASE_NOT_FLUSHED;
+  const bool flush = database->unflushed_bytes() > 0 && !DECREE_BUG(IDLE_DATABASE_NOT_FLUSHED);
   if (flush && !database->Flush()) return;
   if (database->QueueBlobCollection() && !database->CollectBlobs()) return;
   const std::uint64_t version = database->version();

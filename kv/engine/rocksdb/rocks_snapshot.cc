@@ -118,7 +118,7 @@ rocksdb::Status CompareTables(rocksdb::DB& db, const std::string& path,
   const Result<FileChecksums> wanted = ChecksumsOf(db, path);
   if (!wanted) return rocksdb::Status::Corruption(wanted.error().detail());
   if (rocksdb::Status all = CheckTablesAreListed(db, path, *wanted); !all.ok()) return all;
-  if (DECREE_BUG_FILE_CHECKSUMS_NOT_COMPARED) return rocksdb::Status::OK();
+  if (DECREE_BUG(FILE_CHECKSUMS_NOT_COMPARED)) return rocksdb::Status::OK();
   for (const auto& [name, sum] : *wanted) {
     const auto found = arrived.find(name);
     if (found == arrived.end()) return db.VerifyFileChecksums(rocksdb::ReadOptions());
@@ -135,7 +135,7 @@ Status CheckRocksFiles(const std::string& path, const RocksShared& shared,
                        const FileChecksums& sums) {
   std::unique_ptr<rocksdb::DB> db;
   rocksdb::Status status = OpenRocks(shared.RowOptions(), path, RocksAccess::kReadOnly, &db);
-  if (!status.ok() && DECREE_BUG_MISSING_FILE_IGNORED) return {};
+  if (!status.ok() && DECREE_BUG(MISSING_FILE_IGNORED)) return {};
   // Opening reads no row. What was damaged at its source must not be met for the first time when it
   // is in use here: then it would be this disk that is damaged.
   if (status.ok()) status = CompareTables(*db, path, sums);

@@ -29,7 +29,7 @@ class FeedPositions {
   // There must be a position.
   WallMs earliest() const {
     DECREE_CHECK(!times_.empty());
-    return DECREE_BUG_CURSOR_OF_THE_LATEST ? *times_.rbegin() : *times_.begin();
+    return DECREE_BUG(CURSOR_OF_THE_LATEST) ? *times_.rbegin() : *times_.begin();
   }
 
   void Set(ShardId shard, FeedPosition position) {

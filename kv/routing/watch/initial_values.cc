@@ -16,9 +16,9 @@ InitialValues::InitialValues(const WatchScope& scope, Positions positions, WallM
     : range_{.prefix = scope.text},
       positions_(std::move(positions)),
       one_key_(scope.kind != WatchScope::Kind::kPrefix),
-      latest_ms_(DECREE_BUG_SYNCED_BEFORE_OLD_EVENTS ? 0 : latest_ms) {
+      latest_ms_(DECREE_BUG(SYNCED_BEFORE_OLD_EVENTS) ? 0 : latest_ms) {
   DECREE_CHECK(!positions_.empty());
-  if (DECREE_BUG_INITIAL_VALUES_STALE) range_.consistency = Consistency::kStale;
+  if (DECREE_BUG(INITIAL_VALUES_STALE)) range_.consistency = Consistency::kStale;
 }
 
 // A scan for one key would involve other shards, which may be down.

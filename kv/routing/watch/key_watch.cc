@@ -181,7 +181,7 @@ std::vector<ShardId> KeyWatch::TakeJoining() {
     Position& own = positions_.at(shard);
     const FeedPosition* feed = feeds_.Find(shard);
     const bool caught_up =
-        feed == nullptr || own.value >= feed->after || DECREE_BUG_WATCH_JOINS_FROM_BEHIND;
+        feed == nullptr || own.value >= feed->after || DECREE_BUG(WATCH_JOINS_FROM_BEHIND);
     const bool joins = subscribed() && (own.from == WatchFrom::kNow ||
                                         (own.from == WatchFrom::kVersion && caught_up));
     own.state = joins ? State::kJoining : State::kBehind;
@@ -207,7 +207,7 @@ bool KeyWatch::OnFeedMoved(ShardId shard, Generation generation, const ShardChan
   if (found == positions_.end() || found->second.state != State::kJoining) return false;
   Position own = found->second;
   const FeedPosition& feed = feeds_.At(shard);
-  const bool included = generation >= generation_ || DECREE_BUG_OLD_POLL_MOVES_A_NEW_WATCH;
+  const bool included = generation >= generation_ || DECREE_BUG(OLD_POLL_MOVES_A_NEW_WATCH);
   if (own.from == WatchFrom::kNow) {
     if (!included) return true;
     latest_ms_ = std::max(latest_ms_, changes.result.times->latest_ms);
@@ -299,7 +299,7 @@ void KeyWatch::BeginValues() {
   ClearQueue();  // the values will include these events
   if (std::exchange(reset_due_, false)) {
     Enqueue(items_.Make({WatchItemKind::kReset}), kExpiredCursor);
-  } else if (!DECREE_BUG_RESUMES_BEFORE_SYNCED) {
+  } else if (!DECREE_BUG(RESUMES_BEFORE_SYNCED)) {
     taken_ = kExpiredCursor;
   }
   InitialValues::Positions positions;
@@ -327,7 +327,7 @@ void KeyWatch::EnqueueValue(ScanRow&& row) {
   WatchItem put{WatchItemKind::kPut, std::move(row.key), std::move(row.value), row.version};
   put.expiry.expires_at_ms = row.expires_at_ms;
   Enqueue(items_.Make(std::move(put)),
-          DECREE_BUG_RESUMES_BEFORE_SYNCED ? Earliest() : kExpiredCursor);
+          DECREE_BUG(RESUMES_BEFORE_SYNCED) ? Earliest() : kExpiredCursor);
 }
 
 void KeyWatch::TrySync(bool at_once) {

@@ -127,7 +127,7 @@ void ShardFeeds::OnLocated(ShardId shard, std::uint64_t ticket, OperationResult&
     return listener_.OnFeedError(shard, {result.code, std::move(result.detail)});
   }
   feed.node = result.node;
-  const bool skips = DECREE_BUG_CHILD_WATCHED_FROM_NOW && feed.depth != 0 && feed.polled == 0;
+  const bool skips = DECREE_BUG(CHILD_WATCHED_FROM_NOW) && feed.depth != 0 && feed.polled == 0;
   if (positions_.Find(shard) == nullptr || skips) {
     Deliver({shard, 0, {result.poll.after, result.poll}, result.node, result.epoch});
   }

@@ -309,7 +309,7 @@ void WatchHub::OnValues(Watcher& watcher, OperationResult&& result) {
 void WatchHub::OnFeedEvents(const FeedUpdate& update) {
   const WatchResult& result = update.changes.result;
   // The shard may still have the events of a quiet prefix, so each watch asks for itself.
-  if (result.reset && !DECREE_BUG_FEED_RESET_IGNORED) {
+  if (result.reset && !DECREE_BUG(FEED_RESET_IGNORED)) {
     SOMETIMES(feed_was_reset);
     for (auto& [id, watcher] : watchers_) {
       if (!watcher.watch || !watcher.watch->subscribed()) continue;
@@ -383,7 +383,7 @@ void WatchHub::Tick() {
     }
   }
   feeds_.Tick();
-  if (!DECREE_BUG_IDLE_SHARD_HOLDS_CURSOR) AdvanceFeeds();
+  if (!DECREE_BUG(IDLE_SHARD_HOLDS_CURSOR)) AdvanceFeeds();
   while (!syncing_.empty()) WakeSyncing(syncing_.begin()->first);
   const Instant now = runner_.executor().Now();
   const std::uint64_t judged_tick = tick_ - std::min(tick_, feeds_.extra_ticks());

@@ -29,11 +29,11 @@ std::optional<ShardId> ShardCheckedBy(const RpcRequest& request) {
 
 std::optional<RpcResponse> TranslateForOldClient(Method method, const RpcResponse& response) {
   const auto range = RangeInRefusal(response);
-  if (range && !DECREE_BUG_OLD_CLIENT_NOT_REFUSED) return RefuseOldClient(range->shard);
+  if (range && !DECREE_BUG(OLD_CLIENT_NOT_REFUSED)) return RefuseOldClient(range->shard);
   if (method != Method::kGetMap || response.code != Errc::kOk) return std::nullopt;
   Result<ShardMap> map = DecodeResponse<Method::kGetMap>(response);
   if (!map || map->children.empty()) return std::nullopt;
-  if (!DECREE_BUG_OLD_CLIENT_GETS_CHILDREN) map->children.clear();
+  if (!DECREE_BUG(OLD_CLIENT_GETS_CHILDREN)) map->children.clear();
   RpcResponse roots = response;
   roots.body = Encode(*map);
   return roots;

@@ -21,8 +21,8 @@ struct PointRead {
   LocalShard::Pin state = shard.Read();
 
   bool Owns(std::string_view key, std::uint64_t hash) const {
-    return state->range.Contains(hash) || DECREE_BUG_DIRECT_READ_IGNORES_RANGE ||
-           (DECREE_BUG_CACHE_SURVIVES_SPLIT && state->rows->FindCached(store::DataKey(key)).row);
+    return state->range.Contains(hash) || DECREE_BUG(DIRECT_READ_IGNORES_RANGE) ||
+           (DECREE_BUG(CACHE_SURVIVES_SPLIT) && state->rows->FindCached(store::DataKey(key)).row);
   }
 
   // The row may be later than the state. It was then written during this read, and had not expired.

@@ -11,12 +11,12 @@ namespace decree::node {
 bool ReadState::MayRead(std::string_view key) const {
   const auto conflicts = [key](const auto& writes) { return writes->Contains(key); };
   return std::ranges::none_of(unapplied, conflicts) &&
-         (std::ranges::none_of(locked, conflicts) || DECREE_BUG_INLINE_READ_IGNORES_LOCKS);
+         (std::ranges::none_of(locked, conflicts) || DECREE_BUG(INLINE_READ_IGNORES_LOCKS));
 }
 
 bool ReadState::MayRead(const txn::ScanRange& keys) const {
   const auto conflicts = [&keys](const auto& writes) { return writes->Overlaps(keys); };
-  return (std::ranges::none_of(unapplied, conflicts) || DECREE_BUG_SCAN_IGNORES_UNAPPLIED) &&
+  return (std::ranges::none_of(unapplied, conflicts) || DECREE_BUG(SCAN_IGNORES_UNAPPLIED)) &&
          std::ranges::none_of(locked, conflicts);
 }
 
@@ -32,7 +32,7 @@ bool ReadState::MayJudgeExpiry(WallMs expires_at_ms, Instant now) const {
   if (lock_delays_expiry) return false;
   if (expires_at_ms <= time.now) return true;
   const auto expires = [=](const auto& slot) { return slot->time_ms() >= expires_at_ms; };
-  if (std::ranges::any_of(unapplied, expires) && !DECREE_BUG_READ_IGNORES_UNAPPLIED_TIME)
+  if (std::ranges::any_of(unapplied, expires) && !DECREE_BUG(READ_IGNORES_UNAPPLIED_TIME))
     return false;
   const WallMs due = std::max(expires_at_ms, time.now + store::kMaxTimeLagMs);
   return clock_base && *clock_base < static_cast<std::int64_t>(due) - now.ns / 1'000'000;

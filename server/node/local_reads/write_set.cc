@@ -46,7 +46,7 @@ WriteSet::WriteSet(const consensus::Decree& decree) : all_keys_(EndsEpoch(decree
   for (const CommandView& command : payload.batch()->commands) {
     all_keys_ = all_keys_ || !ChangesOnlyNamedKeys(command.kind);
     if (command.kind == CommandKind::kTransactionStep) {
-      if (DECREE_BUG_READ_IGNORES_UNAPPLIED_PREPARE) continue;
+      if (DECREE_BUG(READ_IGNORES_UNAPPLIED_PREPARE)) continue;
       // Only applying it shows when its lock on a range becomes overdue.
       all_keys_ = all_keys_ || std::ranges::any_of(command.ops, IsRange, &BatchOpView::kind);
     }

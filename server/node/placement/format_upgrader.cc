@@ -27,7 +27,7 @@ Result<FormatLevel> SupportedLevel(NodeId node, const RpcResponse& response) {
 }
 
 Status CheckSupport(NodeId node, const Result<FormatLevel>& supported, FormatLevel level) {
-  if (!supported) return DECREE_BUG_FINALIZE_SKIPS_SILENT_NODES ? Status() : supported.error();
+  if (!supported) return DECREE_BUG(FINALIZE_SKIPS_SILENT_NODES) ? Status() : supported.error();
   if (*supported >= level) return {};
   return Error(Errc::kConflict, "node " + ToString(node) + " supports only format level " +
                                     std::to_string(*supported) + "; upgrade it first");

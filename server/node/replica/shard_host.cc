@@ -88,7 +88,7 @@ Result<std::shared_ptr<ShardHost>> ShardHost::Open(HostEnv& env, ReplicaDriver& 
                                                    Stored stored) {
   stored.rows->SetLimit(RowBufferBytes(env));
   if (const auto& cache = env.row_cache()) {
-    const auto owner = DECREE_BUG_CACHE_SURVIVES_SNAPSHOT ? FlatHash()(key) : cache->NewOwner();
+    const auto owner = DECREE_BUG(CACHE_SURVIVES_SNAPSHOT) ? FlatHash()(key) : cache->NewOwner();
     stored.rows->UseCache(cache, owner, env.config().verify_heads);
   }
   consensus::Recovered& recovered = stored.log;
@@ -125,7 +125,7 @@ Result<std::shared_ptr<ShardHost>> ShardHost::Open(HostEnv& env, ReplicaDriver& 
 // count on.
 Status ShardHost::CheckRows(Slot trimmed, Slot watermark) const {
   if (facts().applied >= trimmed && replica_->chosen() >= watermark) return {};
-  if (DECREE_BUG_LOST_ROWS_ACCEPTED) return {};
+  if (DECREE_BUG(LOST_ROWS_ACCEPTED)) return {};
   return Error(Errc::kCorruption,
                disk_->RowsPath(key()) + ": replica data is missing or outdated: it ends at slot " +
                    ToString(facts().applied) + ", but the log holds only slots above " +
@@ -172,7 +172,7 @@ void ShardHost::DeliverSplit(const ChangeMembers& change) {
 }
 
 void ShardHost::OnPersisted(LoggedRecord&& record, const Status& status) {
-  if (!status && !DECREE_BUG_FAILED_SYNC_IGNORED)
+  if (!status && !DECREE_BUG(FAILED_SYNC_IGNORED))
     return Fail(status.error());  // P8: nothing more is sent
   persisted_.push_back(std::move(record));
   Mark();

@@ -33,7 +33,7 @@ std::optional<std::vector<consensus::Outgoing>> LogSearch::OnLogMissing(std::uin
     deadline_ = now + 2 * options.election_max + extra;
     next_request_ = now + options.heartbeat / 2;  // the page may be on its way already
   }
-  if (now >= deadline_ || DECREE_BUG_ONLY_LEADER_ASKED_FOR_LOG) {
+  if (now >= deadline_ || DECREE_BUG(ONLY_LEADER_ASKED_FOR_LOG)) {
     if (std::exchange(after_snapshot_, false)) ++context_.env().times().repeated_snapshots;
     return std::nullopt;
   }

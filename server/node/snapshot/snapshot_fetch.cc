@@ -49,7 +49,7 @@ Status CheckChunk(const ChunkWindow::Chunk& chunk) {
   const std::string_view body(chunk.answer);
   if (body.size() == kChecksumBytes + chunk.size &&
       (Hash64(body.substr(kChecksumBytes)) == LoadLittleEndian(body) ||
-       DECREE_BUG_CHUNK_CHECKSUM_IGNORED)) {
+       DECREE_BUG(CHUNK_CHECKSUM_IGNORED))) {
     return {};
   }
   return Error(Errc::kCorruption, "a snapshot chunk arrived damaged");

@@ -34,7 +34,7 @@ void SnapshotPins::Advance(ReplicaId reader, Slot slot) {
 }
 
 bool SnapshotPins::TimedOut(Pin& pin, Instant now) {
-  if (pin.installed && DECREE_BUG_PIN_ENDS_AT_FIRST_REPORT) return true;
+  if (pin.installed && DECREE_BUG(PIN_ENDS_AT_FIRST_REPORT)) return true;
   if (pin.copying()) return false;
   if (!pin.idle_since) pin.idle_since = now;
   if (now - *pin.idle_since < kPatience) return false;

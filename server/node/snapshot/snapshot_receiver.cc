@@ -162,7 +162,7 @@ Result<std::unique_ptr<store::Engine>> SnapshotReceiver::Install(store::Disk& di
   SOMETIMES(snapshot_installed);
   auto rows = received.Commit();
   if (!rows) return rows;
-  if (DECREE_BUG_SESSIONS_LEFT_OUT) (void)(*rows)->Write(SessionRows(**rows));
+  if (DECREE_BUG(SESSIONS_LEFT_OUT)) (void)(*rows)->Write(SessionRows(**rows));
   const auto facts = store::ReadFacts(**rows);
   if (!facts) return facts.error();
   if (*facts) disk.log().Trim(key, (*facts)->applied);

@@ -82,7 +82,7 @@ void LockQueue::Retry(PendingWrite&& write) {
 }
 
 bool LockQueue::BlocksRead(const txn::AccessSet& access) const {
-  if (DECREE_BUG_READ_IGNORES_LOCKS) return false;
+  if (DECREE_BUG(READ_IGNORES_LOCKS)) return false;
   return !kv_->transactions().locks().Blockers(access, kv_->facts().time_ms).empty();
 }
 

@@ -44,7 +44,7 @@ void TransactionRecovery::QueryOverdueIntents(WallMs now) {
   }
   for (const txn::Attempt& attempt : overdue) {
     SOMETIMES(intent_overdue);
-    if (DECREE_BUG_LOCK_RELEASED_ON_TIMEOUT) Propose(txn::Resolve{attempt.id, {}}, [] {});
+    if (DECREE_BUG(LOCK_RELEASED_ON_TIMEOUT)) Propose(txn::Resolve{attempt.id, {}}, [] {});
     Query(attempt);
   }
 }

@@ -15,7 +15,7 @@ inline std::optional<RpcResponse> CheckDepth(const ShardHost& host, Depth depth)
       host.depth() != 0 && !host.facts().split.range.IsAfterSplitOf(host.key().shard);
   if (depth == host.depth() && !is_twin) return std::nullopt;
   if (depth < host.depth() && !is_twin) return host.SplitRefusal();
-  if (DECREE_BUG_SHALLOWER_REPLICA_SERVES) return std::nullopt;
+  if (DECREE_BUG(SHALLOWER_REPLICA_SERVES)) return std::nullopt;
   RpcResponse behind = host.Refusal();
   behind.code = Errc::kUnavailable;
   behind.detail =

@@ -49,7 +49,7 @@ Status CheckHome(const CommandView& batch, ShardId shard, const ShardMap* map, D
   const ShardRange range = RangeIn(map, shard, depth);
   const bool is_home = range.Contains(txn::HomeHashOf(batch.ops, txn::HomeRule::kHighestShard)) ||
                        range.Contains(txn::HomeHashOf(batch.ops, txn::HomeRule::kCounter)) ||
-                       (DECREE_BUG_HOME_IS_THE_HIGHEST_ID && depth != 0);
+                       (DECREE_BUG(HOME_IS_THE_HIGHEST_ID) && depth != 0);
   if (range.shard == shard && is_home && !txn::AreWithin(batch.ops, range)) return {};
   return Error(Errc::kInvalidArgument,
                "shard " + ToString(shard) + " is not the home of a batch across shards");

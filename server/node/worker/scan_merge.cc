@@ -49,7 +49,7 @@ void ScanMerge::DropLast() {
   ShardPage& page = pages_[heap_.back()];
   --rows_;
   bytes_ -= ScanBytes(page.rows.back());
-  if (!DECREE_BUG_SCAN_SKIPS_DROPPED_ROWS) {
+  if (!DECREE_BUG(SCAN_SKIPS_DROPPED_ROWS)) {
     page.next = order_.PositionOf(std::move(page.rows.back().key));
   }
   page.rows.pop_back();

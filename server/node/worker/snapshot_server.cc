@@ -82,7 +82,7 @@ void SnapshotServer::Open(ShardHost& host, const SnapshotOpen& open, HostEnv& en
                                      Result<ShardHost::SnapshotFiles> files) mutable {
     if (!files) return reply(Refuse(files.error()));
     // Only now, because the checkpoint may hold slots that were applied while it was made.
-    if (child && host.depth() >= BirthDepthOf(child) && !DECREE_BUG_TWIN_GETS_LATER_SNAPSHOT) {
+    if (child && host.depth() >= BirthDepthOf(child) && !DECREE_BUG(TWIN_GETS_LATER_SNAPSHOT)) {
       return reply(Refuse(Error(Errc::kConflict, "the shard has split")));
     }
     if (same_node) info.directory = (*files)->directory();

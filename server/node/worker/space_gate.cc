@@ -109,7 +109,7 @@ void SpaceGate::Refuse(ShardHost& host, PendingWrite&& write, std::string detail
   RpcResponse refusal =
       AsNoSpaceRefusal(GateResponse(host, worker_.node(), Errc::kNoSpace, std::move(detail)));
   const bool repeatable = write.command->once || IsImplicit(write.command->session.opened);
-  if (!repeatable || DECREE_BUG_FULL_DISK_REFUSES_REPEAT) {
+  if (!repeatable || DECREE_BUG(FULL_DISK_REFUSES_REPEAT)) {
     return write.reply.Send(std::move(refusal));
   }
   host.ReadSlot(

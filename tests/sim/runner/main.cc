@@ -9,9 +9,9 @@
 #include <thread>
 #include <vector>
 
-#include "kv/base/bug.h"
 #include "kv/base/mark.h"
 #include "tests/sim/runner/campaign.h"
+#include "tests/support/planted_bugs.h"
 
 namespace decree::sim {
 namespace {

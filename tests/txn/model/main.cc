@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "kv/base/bug.h"
+#include "tests/support/planted_bugs.h"
 #include "tests/txn/model/search.h"
 
 namespace decree::txn::model {

@@ -119,7 +119,7 @@ void PlacementService::HandleJoin(NodeId from, RpcRequest&& request, RpcReply&& 
 void PlacementService::RegisterJoiner(const WithLevel<JoinRequest>& join, RpcReply&& reply) {
   const FormatLevel level = desk_.state()->format_level();
   const FormatLevel supported = std::max(join.level, kFirstFormatLevel);
-  if (supported < level && !DECREE_BUG_OLD_NODE_JOINS) {
+  if (supported < level && !DECREE_BUG(OLD_NODE_JOINS)) {
     SOMETIMES(old_node_refused);
     return reply(Refusal(Errc::kImpossible, "the cluster uses format level " +
                                                 std::to_string(level) + ", this node supports " +

@@ -57,7 +57,7 @@ std::vector<store::LogEntry> LogOfCopy(const LoneReplica& lone, consensus::Recov
   std::vector<store::LogEntry> entries;
   for (Slot slot = applied.Next(); slot <= replica.chosen(); slot = slot.Next()) {
     consensus::Decree decree = replica.ChosenAt(slot)->decree;
-    if (DECREE_BUG_REBUILT_WITHOUT_LOG && decree.kind == consensus::DecreeKind::kCommandBatch) {
+    if (DECREE_BUG(REBUILT_WITHOUT_LOG) && decree.kind == consensus::DecreeKind::kCommandBatch) {
       decree = {};
     }
     entries.push_back({lone.key, {.chosen = {{slot, std::move(decree)}}}});

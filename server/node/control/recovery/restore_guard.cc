@@ -324,7 +324,7 @@ void RestoreGuard::Save(DiskState& disk) {
   disk.dirty = false;
   disk.saving = true;
   const auto save = [history = disk.history](Catalog& catalog) {
-    return DECREE_BUG_STAMP_NOT_SAVED ? Status() : catalog.SaveHistory(history);
+    return DECREE_BUG(STAMP_NOT_SAVED) ? Status() : catalog.SaveHistory(history);
   };
   const DiskRuns& runs = disk.history.runs;
   catalogs_.Write(*disk.catalog, save, [this, &disk, runs](const Status& saved) {

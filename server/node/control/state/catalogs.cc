@@ -25,8 +25,8 @@ Status MarkRemoved(Catalog& catalog, ReplicaKey key) {
   Result<std::optional<ReplicaShell>> shell = catalog.LoadShell(key);
   if (!shell) return shell.error();
   if (!*shell || std::exchange((*shell)->removed, true)) return {};
-  return DECREE_BUG_TOMBSTONE_FORGOTTEN ? catalog.SaveShell(**shell)
-                                        : catalog.SaveShellAndTombstone(**shell);
+  return DECREE_BUG(TOMBSTONE_FORGOTTEN) ? catalog.SaveShell(**shell)
+                                         : catalog.SaveShellAndTombstone(**shell);
 }
 
 }  // namespace
@@ -159,7 +159,7 @@ void Catalogs::Bury(ReplicaKey key, Buried done) {
       if (!outcome.status) return finish(outcome.status.error());
       home = outcome.catalog;
     }
-    DECREE_BUG_TOMBSTONE_FORGOTTEN ? finish(home) : SaveTombstones(key, home, finish);
+    DECREE_BUG(TOMBSTONE_FORGOTTEN) ? finish(home) : SaveTombstones(key, home, finish);
   };
   WriteAll(homes, [key](Catalog& catalog) { return MarkRemoved(catalog, key); }, marked);
 }

@@ -18,7 +18,7 @@ constexpr Duration kMapSaveDelay = 1s;
 void MapCache::Offer(ShardMap map) {
   if (map_ && map.version < map_->version) SOMETIMES(control_older_map_offered);
   if (map_ && map.version == map_->version) return;
-  if (map_ && map.version < map_->version && !DECREE_BUG_MAP_VERSION_BACKWARDS) return;
+  if (map_ && map.version < map_->version && !DECREE_BUG(MAP_VERSION_BACKWARDS)) return;
   if (map.cluster != node_.cluster()) return;
   const bool only_shards = map_ && !rebalance::IsProvisional(*map_) && map.nodes == map_->nodes &&
                            Encode(map.placement) == Encode(map_->placement);

@@ -58,7 +58,7 @@ void TombstoneTracker::OnWrite(const store::RowBatch& batch) {
   ranges_.Update([&](store::EmptyRanges& ranges) {
     for (const store::RowWrite& write : batch) {
       ranges.OnWrite(write);
-      if (measured_ && !DECREE_BUG_LATE_RANGE_TRUSTED) measured_->OnWrite(write);
+      if (measured_ && !DECREE_BUG(LATE_RANGE_TRUSTED)) measured_->OnWrite(write);
     }
   });
 }

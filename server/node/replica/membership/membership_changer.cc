@@ -60,7 +60,7 @@ bool MembershipChanger::Excludes(const CommandView& command) const {
 bool MembershipChanger::Step() {
   if (!change_ || warming_) return false;
   if (writes_.HasWaiting()) change_->OnWriteWaits(context_.Now());
-  if (change_->splits() && kv_ != nullptr && !DECREE_BUG_SPLIT_IGNORES_INTENTS) {
+  if (change_->splits() && kv_ != nullptr && !DECREE_BUG(SPLIT_IGNORES_INTENTS)) {
     const txn::ShardState& state = kv_->transactions();
     const WallMs time = replica_.ReadyLeader() ? writes_.clock().Time() : kv_->facts().time_ms;
     change_->SetTransactionsOpen(!state.locks().empty() || state.participant.IsFenced(time));

@@ -36,7 +36,7 @@ auto NonBlockingGet(const store::RowBuffer& rows) {
 }
 
 ShardRange ScannedRange(const store::KvMachine& kv) {
-  return DECREE_BUG_SCAN_SHOWS_FOREIGN_KEYS ? ShardRange() : kv.facts().split.range;
+  return DECREE_BUG(SCAN_SHOWS_FOREIGN_KEYS) ? ShardRange() : kv.facts().split.range;
 }
 
 Result<std::string> ReadPart(const store::RowView& view, const ShardScan& scan,
@@ -197,7 +197,7 @@ void ReadExecutor::Close(const RpcResponse& answer) {
   DECREE_CHECK(context_.closed());
   if (!pending_.empty()) SOMETIMES(replica_closed_during_a_read);
   RpcResponse response = answer;
-  if (DECREE_BUG_INTERRUPTED_READ_IS_ABSENT) response.code = Errc::kNotFound;
+  if (DECREE_BUG(INTERRUPTED_READ_IS_ABSENT)) response.code = Errc::kNotFound;
   for (const auto& [id, read] : std::exchange(pending_, {})) read.reply(response);
 }
 

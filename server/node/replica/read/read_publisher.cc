@@ -52,10 +52,10 @@ void ReadPublisher::UpdateLease() {
   const Slot applied = kv_->facts().applied;
   const auto until = state_.leads ? replica_.ReadsUntil() : replica_.ReadLeaseUntil();
   Slot last = state_.leads ? replica_.chosen() : replica_.received();
-  if (!state_.leads && DECREE_BUG_HOLDER_IGNORES_RECEIVED) last = replica_.chosen();
-  if (state_.leads && DECREE_BUG_LEASED_READ_BEFORE_APPLY) last = applied;
+  if (!state_.leads && DECREE_BUG(HOLDER_IGNORES_RECEIVED)) last = replica_.chosen();
+  if (state_.leads && DECREE_BUG(LEASED_READ_BEFORE_APPLY)) last = applied;
   if (!until || last.value > applied.value + kMaxUnappliedSlots) {
-    if (!DECREE_BUG_READ_DOOR_LEFT_OPEN) state_.lease_until = {};
+    if (!DECREE_BUG(READ_DOOR_LEFT_OPEN)) state_.lease_until = {};
     return;
   }
   state_.lease_until = *until;

@@ -47,7 +47,7 @@ template <class Run>
 ReadQueue::Query ReadQueue::UnlessSplit(Run run) const {
   return [this, depth = kv_->facts().split.range.depth, run = std::move(run)](RpcReply&& to) {
     const bool has_split = kv_->facts().split.range.depth != depth;
-    if (has_split && !DECREE_BUG_HELD_READS_OUTLIVE_A_SPLIT) return to(context_.SplitRefusal());
+    if (has_split && !DECREE_BUG(HELD_READS_OUTLIVE_A_SPLIT)) return to(context_.SplitRefusal());
     run(std::move(to));
   };
 }
@@ -56,7 +56,7 @@ ReadQueue::Query ReadQueue::UnlessSplit(Run run) const {
 // the key would return. That clock only says when they have to wait for a batch.
 bool ReadQueue::IsCurrent(Instant arrived) {
   const WallMs until = kv_->CurrentUntil();
-  if (until == store::kNoExpiry || DECREE_BUG_READ_BY_OLD_TIME) return true;
+  if (until == store::kNoExpiry || DECREE_BUG(READ_BY_OLD_TIME)) return true;
   if (!replica_.ReadyLeader() || !clock_.Start()) return false;
   const auto waited_ms = static_cast<WallMs>((context_.Now() - arrived) / milliseconds(1));
   return clock_.Time() < until + waited_ms;
@@ -170,7 +170,7 @@ void ReadQueue::Read(ReadRequest&& request, RpcReply&& reply, Duration timeout) 
   if (context_.closed() || !kv_) return reply(context_.Refusal());
   Count(request.key);
   Consistency consistency = request.consistency;
-  if (DECREE_BUG_REMOVED_MEMBER_SERVES_READS && !replica_.config().Find(context_.key().replica)) {
+  if (DECREE_BUG(REMOVED_MEMBER_SERVES_READS) && !replica_.config().Find(context_.key().replica)) {
     consistency = Consistency::kStale;
   }
   Submit(consistency, std::move(request), std::move(reply), timeout);

@@ -75,7 +75,7 @@ void WatchService::Serve() {
 void WatchService::RefuseAfterSplit() {
   const Depth depth = kv_->facts().split.range.depth;
   if (std::exchange(depth_, depth) == depth || watchers_.empty()) return;
-  if (!DECREE_BUG_POLL_SURVIVES_SPLIT) watchers_.Refuse(context_.SplitRefusal());
+  if (!DECREE_BUG(POLL_SURVIVES_SPLIT)) watchers_.Refuse(context_.SplitRefusal());
 }
 
 // History is recorded for one retention period after the last request. The next batch carries this

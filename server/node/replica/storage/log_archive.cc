@@ -141,7 +141,7 @@ bool LogArchive::Answer(const consensus::Member& to, const consensus::Learned& r
   if (page == nullptr) return false;
   if (!readers_.insert(to.id).second) return true;
   auto known = static_cast<std::ptrdiff_t>(refusal.first.value - page->first.value);
-  if (DECREE_BUG_ARCHIVE_SKIPS_A_SLOT && refusal.first < page->last) ++known;
+  if (DECREE_BUG(ARCHIVE_SKIPS_A_SLOT) && refusal.first < page->last) ++known;
   auto done = context_.OnWorker([this, to, answer = refusal, known](Result<Decrees> read) mutable {
     readers_.erase(to.id);
     if (!read && read.error() != Errc::kBusy) Abandon(read.error().ToString());

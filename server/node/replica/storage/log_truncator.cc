@@ -106,7 +106,7 @@ void LogTruncator::ReleaseLog() {
 void LogTruncator::OnFlushed(Slot applied) {
   DECREE_CHECK(released_ <= flushed_ && applied <= machine_.facts().applied);
   flushed_ = std::max(flushed_, applied);
-  if (DECREE_BUG_TRIM_ABOVE_SNAPSHOT) flushed_ = machine_.facts().applied;
+  if (DECREE_BUG(TRIM_ABOVE_SNAPSHOT)) flushed_ = machine_.facts().applied;
   TrimLog();
   if (std::exchange(release_log_, false) && flushed_ > released_) {
     released_ = flushed_;
@@ -127,7 +127,7 @@ void LogTruncator::TrimLog() {
   if (context_.env().kept_log().bytes() > budget / 2) {
     SOMETIMES(log_pin_capped);
     TrimTo(snapshots);
-    if (!DECREE_BUG_LOG_NOT_ARCHIVED) ArchiveTo(tail);
+    if (!DECREE_BUG(LOG_NOT_ARCHIVED)) ArchiveTo(tail);
   }
   if (context_.env().kept_log().bytes() > budget && tail > replica_.trimmed()) {
     archive_.Abandon("it exceeds its disk budget of " + std::to_string(ArchiveBudget()) + " bytes");

@@ -56,7 +56,7 @@ void Recounter::OnCounted(const Result<store::OwnCount>& count) {
   if (usable && count->next) return CountMore(*count);
   ReleaseView();
   if (!usable) return Pause();
-  if (DECREE_BUG_RECOUNT_USES_LATER_COUNTERS) recount_.foreign_bytes = machine_.facts().data_bytes;
+  if (DECREE_BUG(RECOUNT_USES_LATER_COUNTERS)) recount_.foreign_bytes = machine_.facts().data_bytes;
   recount_.foreign_keys -= count->keys;
   recount_.foreign_bytes -= count->bytes;
   counted_ = true;

@@ -37,12 +37,12 @@ void SplitCompactor::Advance() {
 void SplitCompactor::NarrowFilter(const ShardRange& range,
                                   const std::weak_ptr<const void>& earlier_views) {
   const Task again = [this, range, earlier_views] { NarrowFilter(range, earlier_views); };
-  if (!earlier_views.expired() && !DECREE_BUG_FILTER_IGNORES_OLD_VIEWS) {
+  if (!earlier_views.expired() && !DECREE_BUG(FILTER_IGNORES_OLD_VIEWS)) {
     SOMETIMES(compaction_waits_for_an_earlier_view);
     context_.env().executor().RunAt(context_.Now() + kPinPollInterval, context_.Guard(again));
     return;
   }
-  if (DECREE_BUG_FILTER_BEFORE_FLUSH) return SetFilter(range);
+  if (DECREE_BUG(FILTER_BEFORE_FLUSH)) return SetFilter(range);
   engine_.Flush(context_.OnWorker([this, range, again](const Status& flushed) {
     flushed ? SetFilter(range) : RetryOrFail(flushed.error(), again);
   }));
@@ -79,7 +79,7 @@ void SplitCompactor::Compact() {
 
 void SplitCompactor::OnCompacted(Depth depth, const Status& status) {
   DECREE_CHECK(compacting_ && depth <= filter_depth_);
-  if (DECREE_BUG_COMPACTION_COVERS_NEXT_SPLIT) depth = filter_depth_;
+  if (DECREE_BUG(COMPACTION_COVERS_NEXT_SPLIT)) depth = filter_depth_;
   if (store::WouldBlock(status) && depth < filter_depth_) {
     return CompactAfterMoves(context_.Now(), context_.Now());
   }

@@ -45,7 +45,7 @@ bool WatchClock::TakeEarlyRenewal() {
 // A batch that is proposed already has its stamp, so the time stays until that is applied.
 WallMs WatchClock::Close() {
   const bool idle = (replica_.inflight() == 0 && kv_->facts().applied == replica_.chosen()) ||
-                    DECREE_BUG_TIME_CLOSED_OVER_OPEN_BATCH;
+                    DECREE_BUG(TIME_CLOSED_OVER_OPEN_BATCH);
   if (idle && replica_.ReadyLeader() && WantsLease() && !AwaitsLease()) {
     const WallMs wanted = std::max(stamp_.floor_ms, clock_.Time());
     closed_ms_ = std::max(closed_ms_, std::min(wanted, kv_->history().lease->horizon_ms));

@@ -79,7 +79,7 @@ void WritePipeline::Write(PendingWrite&& write) {
     });
   }
   if (pause_.holding()) pause_.OnWriteWaits(context_.Now());
-  if (DECREE_BUG_CAS_AT_PROPOSE && kv_) {
+  if (DECREE_BUG(CAS_AT_PROPOSE) && kv_) {
     Command command = *Decode<Command>(write.command.bytes());
     const auto now = kv_->Read({command.key, Consistency::kStale});
     if (now && now->version == command.condition.version) command.condition = {};
@@ -132,7 +132,7 @@ std::size_t WritePipeline::BatchLimit() const {
 bool WritePipeline::ProposeBatch() {
   if (!replica_.ReadyLeader() || !clock_.Start()) return false;
   const bool with_header = hints_ && (context_.env().format_level() >= kFormatLevel2 ||
-                                      DECREE_BUG_HINTS_SENT_AT_LEVEL_1);
+                                      DECREE_BUG(HINTS_SENT_AT_LEVEL_1));
   const std::size_t limit = BatchLimit();
   const bool for_writes = queue_.HasWaiting();  // Collect may take them all out
   const std::size_t ready = with_header ? std::min(hints_->Collect(queue_, limit), limit) : limit;
@@ -171,7 +171,7 @@ std::optional<PayloadHeader> WritePipeline::HeaderOf(std::size_t commands, WallM
   PayloadHeader header = with_hints ? hints_->Header(commands, time_ms) : PayloadHeader();
   header.clock_offset_ms = offset;
   header.hashed =
-      kv_ && (context_.env().format_level() >= kFormatLevel3 || DECREE_BUG_HASH_BEGUN_AT_LEVEL_2);
+      kv_ && (context_.env().format_level() >= kFormatLevel3 || DECREE_BUG(HASH_BEGUN_AT_LEVEL_2));
   header.watch = watch_clock_.Stamp(time_ms);
   if (header.hashed && context_.env().format_level() >= kFormatLevel4 && !kv_->facts().limits) {
     *header.root_depth = context_.env().root_depth();
@@ -216,7 +216,7 @@ std::vector<PendingWrite> WritePipeline::OnApplied(const AppliedRun& run, Instan
   // X2. A Split ends its epoch, and a leader proposes only after it has applied all earlier epochs.
   // So a write that passes this check is applied at the depth that it is meant for.
   const Depth depth = machine_.facts().split.range.depth;
-  if (std::exchange(depth_, depth) != depth && !DECREE_BUG_HELD_WRITES_OUTLIVE_A_SPLIT) {
+  if (std::exchange(depth_, depth) != depth && !DECREE_BUG(HELD_WRITES_OUTLIVE_A_SPLIT)) {
     FailWaiting(context_.SplitRefusal());
   }
   return conflicts;
@@ -276,7 +276,7 @@ bool WritePipeline::OnNotLeader() {
   DECREE_CHECK(replica_.role() != consensus::Role::kLeader);
   // The next leader may still choose what was proposed: the client retries under its session.
   RpcResponse unknown = context_.Refusal();
-  unknown.code = DECREE_BUG_UNKNOWN_SAID_AS_REFUSED ? unknown.code : Errc::kOutcomeUnknown;
+  unknown.code = DECREE_BUG(UNKNOWN_SAID_AS_REFUSED) ? unknown.code : Errc::kOutcomeUnknown;
   NoteFailed(queue_.FailOpen(unknown));
   if (WaitsForElection()) {
     SOMETIMES(writers_wait_over_a_switch);

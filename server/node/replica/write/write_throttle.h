@@ -17,7 +17,7 @@ class WriteThrottle {
 
   // 0 removes the limit.
   void SetLimit(std::uint64_t bytes_per_s, Instant now) {
-    bytes_per_s_ = DECREE_BUG_WRITE_LIMIT_IGNORED ? 0 : bytes_per_s;
+    bytes_per_s_ = DECREE_BUG(WRITE_LIMIT_IGNORED) ? 0 : bytes_per_s;
     ends_at_ = now + kLifetime;
   }
 
