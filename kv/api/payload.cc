@@ -9,13 +9,17 @@
 namespace decree {
 namespace {
 
+bool HasLevel5Header(std::string_view payload) {
+  return payload.starts_with(kLevel5PayloadFormat) || payload.starts_with(kLevel6PayloadFormat);
+}
+
 bool IsHashed(std::string_view payload) {
   return payload.starts_with(kHashedPayloadFormat) ||
-         payload.starts_with(kRootDepthPayloadFormat) || payload.starts_with(kLevel5PayloadFormat);
+         payload.starts_with(kRootDepthPayloadFormat) || HasLevel5Header(payload);
 }
 
 std::uint8_t PayloadFormatOf(const PayloadHeader& header) {
-  if (header.level_5) return kLevel5PayloadFormat;
+  if (header.level_5) return header.level_6 ? kLevel6PayloadFormat : kLevel5PayloadFormat;
   if (*header.root_depth) return kRootDepthPayloadFormat;
   return header.hashed ? kHashedPayloadFormat : kPayloadFormat;
 }
@@ -55,7 +59,7 @@ void AppendHeader(std::string& payload, const std::optional<PayloadHeader>& head
 Status CheckPayloadFormat(std::string_view payload) {
   if (payload.empty() || HasKnownFormat(payload)) return {};
   return UnknownFormat("a batch of commands in the log", static_cast<std::uint8_t>(payload.front()),
-                       kLevel5PayloadFormat);
+                       kLevel6PayloadFormat);
 }
 
 // Unlike Decode, it keeps the capacity of the vectors in `into`.
@@ -69,7 +73,8 @@ bool DecodeInto(std::string_view bytes, T& into) {
 bool DecodeHeaderInto(std::string_view payload, PayloadHeader& header) {
   Reader reader(*SplitPayload(payload).header);
   header.hashed = IsHashed(payload);
-  header.level_5 = payload.starts_with(kLevel5PayloadFormat);
+  header.level_5 = HasLevel5Header(payload);
+  header.level_6 = payload.starts_with(kLevel6PayloadFormat);
   header.ranges.clear();
   header.watch = {};
   if (header.level_5) {

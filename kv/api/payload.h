@@ -26,6 +26,7 @@ inline constexpr std::uint8_t kPayloadFormat = 4;       // a PayloadHeader, then
 inline constexpr std::uint8_t kHashedPayloadFormat = 5;  // level 3: as 4, with `hashed` set
 inline constexpr std::uint8_t kRootDepthPayloadFormat = 6;  // level 4: as 5, with `root_depth`
 inline constexpr std::uint8_t kLevel5PayloadFormat = 7;     // as 5 or 6, with `level_5`, `ranges`
+inline constexpr std::uint8_t kLevel6PayloadFormat = 8;     // as 7, with `level_6`
 
 // What applying a write needs to know of the row under its key.
 struct RowHead {
@@ -68,6 +69,7 @@ struct PayloadHeader {
   Trailing<std::optional<Depth>> root_depth = {};
   // The slot is applied by the rules of format level 5 (F4). Encoded as the payload's format.
   bool level_5 = false;
+  bool level_6 = false;  // likewise, and only with `level_5`
   // Hints for the batch's range checks, in their order (T16). Encoded before the other fields, and
   // only with `level_5`.
   std::vector<std::optional<RangeHint>> ranges = {};

@@ -143,7 +143,7 @@ TEST_F(StateMachineTest, APayloadOfAnUnknownFormatIsAnErrorThatLeavesTheRowsAsTh
   const auto good = BatchDecree(Slot{2}, time_ms(), {PutCommand("l", "w")});
   auto newer = BatchDecree(Slot{3}, time_ms(), {PutCommand("m", "x")});
   std::string payload(*newer.decree.payload);
-  payload.front() = kLevel5PayloadFormat + 1;
+  payload.front() = kLevel6PayloadFormat + 1;
   newer.decree.payload = std::make_shared<const std::string>(std::move(payload));
   const auto applied = machine().Apply({good, newer});
   ASSERT_FALSE(applied);

@@ -31,6 +31,7 @@ namespace {
 
 FormatLevel LevelNeededBy(const consensus::Decree& decree) {
   const DecodedPayload payload(decree.payload);
+  if (payload.header() && payload.header()->level_6) return kFormatLevel6;
   if (payload.header() && payload.header()->level_5) return kFormatLevel5;
   if (payload.header()) return payload.header()->hashed ? kFormatLevel3 : kFormatLevel2;
   const auto of_level_2 = [](const CommandView& command) {

@@ -258,7 +258,7 @@ ClusterOptions WithUpgrade(ClusterOptions options, std::uint64_t seed) {
   options.old_release = random.Chance(0.5) ? 0.15 : 0.4;
   options.format_level = random.Chance(0.5) ? kFirstFormatLevel : kFormatLevel2;
   if (random.Chance(0.3)) options.format_level = kFormatLevel3;
-  if (recent) options.format_level = kFormatLevel4;
+  if (recent) options.format_level = random.Chance(0.5) ? kFormatLevel4 : kFormatLevel5;
   return options;
 }
 

@@ -177,6 +177,7 @@ std::optional<PayloadHeader> WritePipeline::HeaderOf(std::size_t commands, WallM
     *header.root_depth = context_.env().root_depth();
   }
   header.level_5 = header.hashed && context_.env().format_level() >= kFormatLevel5;
+  header.level_6 = header.level_5 && context_.env().format_level() >= kFormatLevel6;
   if (kv_ && kv_->HasExpiredKeys(time_ms)) {
     std::size_t expiring = 0;
     for (std::size_t i = 0; i < commands; ++i) expiring += CountExpiringPuts(*queue_.At(i));
