@@ -49,6 +49,8 @@ declare -A tests=(
   [RENEWED_FENCE_HAS_HELD]="build-bugs/tests/client/cli_test --gtest_filter=BackupFenceTest.*"
   [HOLDER_COUNTS_FROM_ANSWER]="build-bugs/tests/embedding/embedding_test --gtest_filter=*.ALate*"
   [RANGE_KEY_EXPIRES]="build-bugs/txn-check range-expiry"
+  [FORGOTTEN_SESSION_REOPENED]=${scenario/Split/Session}LateDuplicatesOfEvicted*
+  [SPILLED_SESSION_RETURNS_EMPTY]=${scenario/Split/Session}LateDuplicatesOfSpilled*
   [FOREIGN_KEY_EXPIRES]=${compaction}KeysExpire*
   [FOREIGN_EVENT_KEPT]=$foreign
   [CUT_MISSES_SPLIT]=${compaction}ABackup*

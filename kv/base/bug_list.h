@@ -144,6 +144,8 @@
       "a write that may be chosen later is answered as not done")                                 \
   BUG(RETRIED_IN_A_NEW_SESSION, "session", "kv/routing/caller.cc",                                \
       "a write that may have run goes again under another session when its own is lost")          \
+  BUG(SPILLED_SESSION_RETURNS_EMPTY, "session", "kv/state/spilled_sessions.cc",                   \
+      "a session that returns from disk has forgotten which commands have run")                   \
   BUG(FORGOTTEN_SESSION_REOPENED, "session", "kv/state/sessions.cc",                              \
       "a late duplicate opens an implicit session that the shard has forgotten")                  \
   BUG(IDEMPOTENCY_KEY_FORGOTTEN, "session", "kv/state/idempotency.cc",                            \

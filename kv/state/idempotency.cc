@@ -100,6 +100,18 @@ Result<std::optional<CommandResult>> IdempotencyTable::Find(const OnceToken& tok
   return std::optional(std::move(known->result));
 }
 
+Result<std::optional<CommandResult>> IdempotencyTable::Take(const OnceToken& token, WallMs now,
+                                                            RowOverlay& rows) {
+  const StoredRow row = rows.Get(OnceKey(token));
+  if (!row) return row.error();
+  if (!*row) return std::optional<CommandResult>();
+  Result<Answer> known = Decode<Answer>(**row);
+  if (!known) return Error(Errc::kCorruption, "malformed record: spilled session");
+  if (HasExpired(known->expires_at_ms, now)) return std::optional<CommandResult>();
+  Forget(known->expires_at_ms, token, kAnswerBytes + (*row)->size(), rows);
+  return std::optional(std::move(known->result));
+}
+
 void IdempotencyTable::Keep(const OnceToken& token, const CommandResult& result,
                             WallMs expires_at_ms, RowOverlay& rows) {
   std::string row = Encode(Answer{expires_at_ms, token.asked, result});

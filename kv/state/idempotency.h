@@ -53,6 +53,8 @@ class IdempotencyTable {
             RowOverlay& rows);
   static Result<std::optional<CommandResult>> Find(const OnceToken& token, WallMs now,
                                                    const RowOverlay& rows);
+  // As Find, and removes what it returns.
+  Result<std::optional<CommandResult>> Take(const OnceToken& token, WallMs now, RowOverlay& rows);
   // Beyond the limit, so that idempotency keys alone cannot stop transactions.
   bool HasRoomToKeep() const { return HasRoom(limits_.bytes + limits_.bytes / 2); }
   bool HasRoomToSpare() const { return bytes_ < limits_.bytes / 4; }

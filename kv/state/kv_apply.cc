@@ -113,6 +113,7 @@ Status KvApply::ApplyCommands(const CommandBatchView& batch,
   heads_.BeginSlot(slot_, header ? header->heads_as_of : slot_.Prev());
   hints_ = header && heads_.KnowsChangesAfter(header->heads_as_of) ? Hints(header->heads) : Hints();
   level_5_ = header && header->level_5;
+  level_6_ = header && header->level_6;
   range_hints_.clear();
   VisitRanges(batch, header, [this](const BatchOpView& op, const RangeHint* hint) {
     if (hint != nullptr) range_hints_.emplace(op.value.data(), hint);
@@ -215,7 +216,9 @@ Result<CommandResult> KvApply::RunOnce(const CommandView& command, AppliedSlot* 
   if (DECREE_BUG(EXPIRED_SESSION_EXECUTES) && expired) return Execute(command, applied);
   if (*known) return std::move(**known);
   Result<CommandResult> result = Execute(command, applied);
-  if (result && !txn::IsTransient(*result)) sessions_.Remember(session, *result, rows_);
+  if (!result || txn::IsTransient(*result)) return result;
+  if (const Status kept = sessions_.Remember(session, *result, Now(), rows_); !kept)
+    return kept.error();
   return result;
 }
 

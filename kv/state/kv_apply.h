@@ -81,7 +81,9 @@ class KvApply final : private txn::KeyStore {
   void Expired(std::string_view key);  // tells who watches
   void RecordEvent(std::uint64_t version, KeyEventKind kind, std::string_view key,
                    std::string_view value, EventExpiry expiry);
-  ApplyMoment Now() const { return {slot_, facts_.time_ms, facts_.clock_offset_ms, level_5_}; }
+  ApplyMoment Now() const {
+    return {slot_, facts_.time_ms, facts_.clock_offset_ms, level_5_, level_6_};
+  }
 
   RowOverlay rows_;
   RowHeads& heads_;
@@ -95,6 +97,7 @@ class KvApply final : private txn::KeyStore {
   const ShardId shard_;
   Slot slot_;
   bool level_5_ = false;  // of that slot
+  bool level_6_ = false;
   Hints hints_;  // from the running command on; empty if the slot has none that can be used
   std::map<const char*, const RangeHint*> range_hints_;  // by the check's place in the payload
   Removals removals_;

@@ -12,6 +12,7 @@
 //   "s" client                 session header
 //   "r" client sequence        result of one command of a session
 //   "msessions"                latest issue time of an implicit session that has ended
+//   "mspilled"                 the same of one that was spilled (spilled_sessions.h)
 //   "i" name                   answer of the command that had this idempotency key
 //   "x" expires_at_ms name     size of that answer: which are forgotten, earliest first
 //   "monce"                    size of all of them
@@ -44,6 +45,7 @@ inline constexpr std::string_view kLimitsKey = "mlimits";
 inline constexpr std::string_view kCompactedDepthKey = "lcompacted";
 inline constexpr std::string_view kOnceBytesKey = "monce";
 inline constexpr std::string_view kForgottenSessionsKey = "msessions";
+inline constexpr std::string_view kSpilledSessionsKey = "mspilled";
 inline constexpr WallMs kNoExpiry = UINT64_MAX;
 
 struct DataRow {

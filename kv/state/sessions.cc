@@ -19,11 +19,21 @@ constexpr std::uint64_t kResultBytes = 32;
 constexpr std::uint64_t kLargeResultBytes = std::uint64_t{64} << 10;
 // Once it is forgotten, a session from the future keeps out all that are issued before that time.
 constexpr WallMs kMaxIssueTimeLeadMs = 60'000;
+// A spilled session is one row. This holds any result that an idempotency key could have.
+constexpr std::uint64_t kMaxSpilledBytes = 2 * kLargeResultBytes;
+
+Result<std::string> ReadResultRow(std::uint64_t client, std::uint64_t sequence,
+                                  const RowOverlay& rows) {
+  StoredRow row = rows.Get(ResultKey(client, sequence));
+  if (!row) return row.error();
+  if (!*row) return Error(Errc::kCorruption, "the result of a session's command is missing");
+  return std::move(**row);
+}
 
 }  // namespace
 
 Status SessionTable::Load(const RowView& view) {
-  *this = SessionTable(limits_);
+  *this = SessionTable(limits_, spilled_);
   const std::unique_ptr<RowCursor> cursor = view.NewPrefixCursor({"s"});
   for (cursor->Seek("s"); cursor->Valid() && cursor->key().starts_with('s'); cursor->Next()) {
     const Result<std::uint64_t> client = ParseSessionKey(cursor->key());
@@ -34,6 +44,7 @@ Status SessionTable::Load(const RowView& view) {
   }
   if (!cursor->status()) return cursor->status();
   if (Status loaded = LoadForgotten(view); !loaded) return loaded;
+  if (Status loaded = spilled_.Load(view); !loaded) return loaded;
   return LoadResults(view);
 }
 
@@ -61,7 +72,8 @@ Status SessionTable::LoadResults(const RowView& view) {
   return cursor->status();
 }
 
-CommandResult SessionTable::Open(std::uint64_t client, ApplyMoment moment, RowOverlay& rows) {
+Result<CommandResult> SessionTable::Open(std::uint64_t client, ApplyMoment moment,
+                                         RowOverlay& rows) {
   if (client == 0) return FailedResult(Errc::kInvalidArgument, "a session needs a client id");
   auto at = sessions_.find(client);
   if (at != sessions_.end() && Idle(at->second, moment.time_ms)) {
@@ -73,7 +85,7 @@ CommandResult SessionTable::Open(std::uint64_t client, ApplyMoment moment, RowOv
   Touch(at, moment);
   CommandResult result;
   result.version = at->second.header.opened.value;
-  EvictOverLimits(rows);
+  if (const Status evicted = EvictOverLimits(moment, rows); !evicted) return evicted.error();
   return result;
 }
 
@@ -90,22 +102,59 @@ SessionTable::Sessions::iterator SessionTable::Add(std::uint64_t client,
   return at;
 }
 
+void SessionTable::AddResult(Sessions::iterator at, std::uint64_t sequence, std::string row,
+                             RowOverlay& rows) {
+  const std::uint64_t bytes = kResultBytes + row.size();
+  DECREE_CHECK(at->second.results.emplace(sequence, bytes).second);
+  bytes_ += bytes;
+  rows.PutFresh(ResultKey(at->first, sequence), std::move(row));
+}
+
+// A spilled session returns in a slot of any format, because a new leader may not know the level.
+Status SessionTable::RestoreOrOpen(const SessionRef& session, ApplyMoment moment,
+                                   RowOverlay& rows) {
+  Result<std::optional<SpilledSession>> spilled = spilled_.Take(session, moment.time_ms, rows);
+  if (!spilled) return spilled.error();
+  if (!*spilled && !MayOpenImplicitly(session, moment)) return {};
+  SOMETIMES(implicit_session_opened);
+  SpilledSession state = std::move(*spilled).value_or(SpilledSession());
+  const auto at = Add(session.client, {Slot{session.opened}, state.acked_below, moment.slot});
+  for (auto& [sequence, row] : state.results) AddResult(at, sequence, std::move(row), rows);
+  Touch(at, moment);
+  return EvictOverLimits(moment, rows, session.client);
+}
+
+std::vector<std::string> SessionTable::RowsToAdmit(const SessionRef& session) const {
+  std::vector<std::string> keys;
+  if (!IsImplicit(session.opened) || sessions_.contains(session.client)) return keys;
+  if (spilled_.MayHold(session)) keys.push_back(SpilledSessions::RowKey(session));
+  if (sessions_.size() < limits_.sessions || implicit_by_use_.empty()) return keys;
+  // The results of a session are neighbours, so reading one loads the others too.
+  const auto& [client, oldest] = *sessions_.find(implicit_by_use_.begin()->second);
+  if (!oldest.results.empty()) keys.push_back(ResultKey(client, oldest.results.begin()->first));
+  return keys;
+}
+
+WallMs SessionTable::ForgottenThrough(WallMs now) const {
+  return std::max(forgotten_through_ms_, spilled_.ExpiredThrough(now));
+}
+
 bool SessionTable::MayOpenImplicitly(const SessionRef& session, ApplyMoment moment) const {
   if (!moment.opens_implicit_sessions || !IsImplicit(session.opened)) return false;
   const WallMs issued_ms = IssueTimeOf(session.opened);
-  if (issued_ms <= forgotten_through_ms_ && !DECREE_BUG(FORGOTTEN_SESSION_REOPENED)) {
+  if (issued_ms <= ForgottenThrough(moment.time_ms) && !DECREE_BUG(FORGOTTEN_SESSION_REOPENED)) {
     SOMETIMES(implicit_session_too_old);
     return false;
   }
   // After a clock was set back, other shards may ask for issue times from before the correction.
   const WallMs now = std::max(moment.time_ms, ToWallTime(moment.time_ms, moment.clock_offset_ms));
-  return issued_ms <= std::max(now + kMaxIssueTimeLeadMs, forgotten_through_ms_ + 1);
+  return issued_ms <= std::max(now + kMaxIssueTimeLeadMs, ForgottenThrough(moment.time_ms) + 1);
 }
 
 CommandResult SessionTable::Refusal(const SessionRef& session, ApplyMoment moment,
                                     std::string detail) const {
-  const WallMs acceptable_ms =
-      std::max(ToWallTime(moment.time_ms, moment.clock_offset_ms), forgotten_through_ms_ + 1);
+  const WallMs acceptable_ms = std::max(ToWallTime(moment.time_ms, moment.clock_offset_ms),
+                                        ForgottenThrough(moment.time_ms) + 1);
   const bool implicit = moment.opens_implicit_sessions && IsImplicit(session.opened);
   return FailedResult(Errc::kSessionExpired, std::move(detail), implicit ? acceptable_ms : 0);
 }
@@ -113,10 +162,8 @@ CommandResult SessionTable::Refusal(const SessionRef& session, ApplyMoment momen
 Result<std::optional<CommandResult>> SessionTable::Admit(const SessionRef& session,
                                                          ApplyMoment moment, RowOverlay& rows) {
   auto at = sessions_.find(session.client);
-  if (at == sessions_.end() && MayOpenImplicitly(session, moment)) {
-    SOMETIMES(implicit_session_opened);
-    Touch(Add(session.client, {.opened = Slot{session.opened}, .used = moment.slot}), moment);
-    EvictOverLimits(rows);
+  if (at == sessions_.end()) {
+    if (const Status added = RestoreOrOpen(session, moment, rows); !added) return added.error();
     at = sessions_.find(session.client);
   }
   if (at == sessions_.end() || Idle(at->second, moment.time_ms) ||
@@ -136,30 +183,27 @@ Result<std::optional<CommandResult>> SessionTable::Admit(const SessionRef& sessi
   if (DECREE_BUG(RETRY_ANSWERED_FRESH)) {
     return FailedResult(Errc::kPreconditionFailed, "the condition does not hold");
   }
-  Result<std::optional<std::string>> row = rows.Get(ResultKey(session.client, session.sequence));
+  const Result<std::string> row = ReadResultRow(session.client, session.sequence, rows);
   if (!row) return row.error();
-  if (!*row) return Error(Errc::kCorruption, "the result of a session's command is missing");
-  Result<CommandResult> result = Decode<CommandResult>(**row);
+  Result<CommandResult> result = Decode<CommandResult>(*row);
   if (!result) return result.error();
   return std::optional(std::move(*result));
 }
 
-void SessionTable::Remember(const SessionRef& session, const CommandResult& result,
-                            RowOverlay& rows) {
+Status SessionTable::Remember(const SessionRef& session, const CommandResult& result,
+                              ApplyMoment moment, RowOverlay& rows) {
   const auto at = sessions_.find(session.client);
   DECREE_CHECK(at != sessions_.end());
   std::string row = Encode(result);
   const std::uint64_t bytes = kResultBytes + row.size();
-  DECREE_CHECK(at->second.results.emplace(session.sequence, bytes).second);
-  bytes_ += bytes;
-  rows.PutFresh(ResultKey(session.client, session.sequence), std::move(row));
+  AddResult(at, session.sequence, std::move(row), rows);
   if (at->second.results.size() > limits_.results) {
     // A client that never acknowledges: its oldest results go, and those sequences with them.
     DropResultsBelow(at, at->second.results.begin()->first + 1, rows);
   }
   // A few results with large values must not evict the sessions of all other clients.
   if (bytes > kLargeResultBytes && bytes_ > limits_.bytes) End(at, rows);
-  EvictOverLimits(rows);
+  return EvictOverLimits(moment, rows);
 }
 
 void SessionTable::ExpireIdle(WallMs now, RowOverlay& rows) {
@@ -233,29 +277,65 @@ void SessionTable::DropResultsBelow(Sessions::iterator at, std::uint64_t sequenc
 }
 
 void SessionTable::End(Sessions::iterator at, RowOverlay& rows) {
+  const std::uint64_t opened = at->second.header.opened.value;
+  Remove(at, rows);
+  if (IsImplicit(opened) && IssueTimeOf(opened) > forgotten_through_ms_) {
+    forgotten_through_ms_ = IssueTimeOf(opened);
+    rows.Put(std::string(kForgottenSessionsKey), Encode(forgotten_through_ms_));
+  }
+}
+
+void SessionTable::Remove(Sessions::iterator at, RowOverlay& rows) {
   for (const auto& [sequence, bytes] : at->second.results) {
     bytes_ -= bytes;
     rows.Delete(ResultKey(at->first, sequence));
   }
   bytes_ -= kSessionBytes;
   const SessionHeader& header = at->second.header;
-  if (IsImplicit(header.opened.value) && IssueTimeOf(header.opened.value) > forgotten_through_ms_) {
-    forgotten_through_ms_ = IssueTimeOf(header.opened.value);
-    rows.Put(std::string(kForgottenSessionsKey), Encode(forgotten_through_ms_));
-  }
   OrderOf(header).erase({header.used, at->first});
   touched_.insert(at->first);
   sessions_.erase(at);
 }
 
-void SessionTable::EvictOverLimits(RowOverlay& rows) {
+bool SessionTable::MaySpill(const Session& session, ApplyMoment moment) const {
+  if (!moment.spills_sessions || !spilled_.HasRoom() || Idle(session, moment.time_ms)) return false;
+  std::uint64_t total = 0;
+  for (const auto& [sequence, bytes] : session.results) total += bytes;
+  return total <= kMaxSpilledBytes;
+}
+
+Status SessionTable::Spill(Sessions::iterator at, RowOverlay& rows) {
+  const SessionHeader& header = at->second.header;
+  SpilledSession state{header.acked_below};
+  for (const auto& [sequence, bytes] : at->second.results) {
+    Result<std::string> row = ReadResultRow(at->first, sequence, rows);
+    if (!row) return row.error();
+    state.results.emplace_back(sequence, *std::move(row));
+  }
+  spilled_.Put({.client = at->first, .opened = header.opened.value}, header.used_ms, state, rows);
+  Remove(at, rows);
+  return {};
+}
+
+// A client sends a refused command again in a new session, so no copy of it may run later. A
+// session is therefore not spilled if it is idle, or if it is the one whose command is being
+// admitted.
+Status SessionTable::EvictOverLimits(ApplyMoment moment, RowOverlay& rows,
+                                     std::uint64_t admitting) {
   while (sessions_.size() > limits_.sessions || bytes_ > limits_.bytes) {
     SOMETIMES(session_evicted_over_limit);
     const bool implicit =
         explicit_by_use_.empty() ||
         (!implicit_by_use_.empty() && *implicit_by_use_.begin() < *explicit_by_use_.begin());
-    End(sessions_.find((implicit ? implicit_by_use_ : explicit_by_use_).begin()->second), rows);
+    const auto at =
+        sessions_.find((implicit ? implicit_by_use_ : explicit_by_use_).begin()->second);
+    if (!implicit || at->first == admitting || !MaySpill(at->second, moment)) {
+      End(at, rows);
+    } else if (Status spilled = Spill(at, rows); !spilled) {
+      return spilled;
+    }
   }
+  return {};
 }
 
 }  // namespace decree::store

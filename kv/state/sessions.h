@@ -16,6 +16,7 @@
 #include <string>
 #include <unordered_map>
 #include <utility>
+#include <vector>
 
 #include "decree/result.h"
 #include "kv/api/command.h"
@@ -23,6 +24,7 @@
 #include "kv/engine/row_overlay.h"
 #include "kv/state/idempotency.h"
 #include "kv/state/kv_rows.h"
+#include "kv/state/spilled_sessions.h"
 
 namespace decree::store {
 
@@ -47,6 +49,7 @@ struct ApplyMoment {
   WallMs time_ms = 0;
   std::int64_t clock_offset_ms = 0;
   bool opens_implicit_sessions = false;  // kv/api/implicit_session.h
+  bool spills_sessions = false;          // spilled_sessions.h
 };
 
 // By client. None: the session has ended.
@@ -54,7 +57,8 @@ using SessionHeaders = FlatMap<std::uint64_t, std::optional<SessionHeader>>;
 
 class SessionTable {
  public:
-  explicit SessionTable(SessionLimits limits = {}) : limits_(limits) {}
+  SessionTable(SessionLimits limits, IdempotencyTable& answers)
+      : SessionTable(limits, SpilledSessions(answers, limits.implicit_idle_ms())) {}
 
   // Rebuilds the table from rows: after start-up, a snapshot, or a batch that could not be written.
   Status Load(const RowView& view);
@@ -64,14 +68,17 @@ class SessionTable {
   }
 
   // kOpenSession: opening an open one is fine and counts as use.
-  CommandResult Open(std::uint64_t client, ApplyMoment moment, RowOverlay& rows);
+  Result<CommandResult> Open(std::uint64_t client, ApplyMoment moment, RowOverlay& rows);
   // What becomes of a command: a result means "answer this, do not execute"; none means "execute,
   // then Remember". Drops results that the client acknowledged.
   Result<std::optional<CommandResult>> Admit(const SessionRef& session, ApplyMoment moment,
                                              RowOverlay& rows);
   // Keeps the result of a command that Admit let through. Evicts least recently used sessions over
   // the limits.
-  void Remember(const SessionRef& session, const CommandResult& result, RowOverlay& rows);
+  Status Remember(const SessionRef& session, const CommandResult& result, ApplyMoment moment,
+                  RowOverlay& rows);
+  // The keys of the rows that Admit would probably read to bring this session into memory.
+  std::vector<std::string> RowsToAdmit(const SessionRef& session) const;
   // Ends sessions that were idle too long, a bounded number of them: the rest count as unknown
   // already.
   void ExpireIdle(WallMs now, RowOverlay& rows);
@@ -93,10 +100,16 @@ class SessionTable {
   using Sessions = std::unordered_map<std::uint64_t, Session>;
   using UseOrder = std::set<std::pair<Slot, std::uint64_t>>;  // (last used, client), oldest first
 
+  SessionTable(SessionLimits limits, SpilledSessions spilled)
+      : limits_(limits), spilled_(spilled) {}
+
   Status LoadResults(const RowView& view);
   Status LoadForgotten(const RowView& view);
   UseOrder& OrderOf(const SessionHeader& header);
   Sessions::iterator Add(std::uint64_t client, const SessionHeader& header);
+  void AddResult(Sessions::iterator at, std::uint64_t sequence, std::string row, RowOverlay& rows);
+  Status RestoreOrOpen(const SessionRef& session, ApplyMoment moment, RowOverlay& rows);
+  WallMs ForgottenThrough(WallMs now) const;
   bool MayOpenImplicitly(const SessionRef& session, ApplyMoment moment) const;
   CommandResult Refusal(const SessionRef& session, ApplyMoment moment, std::string detail) const;
   WallMs ExpiryOf(const Session& session) const;
@@ -104,9 +117,13 @@ class SessionTable {
   void Touch(Sessions::iterator at, ApplyMoment moment);
   void DropResultsBelow(Sessions::iterator at, std::uint64_t sequence, RowOverlay& rows);
   void End(Sessions::iterator at, RowOverlay& rows);
-  void EvictOverLimits(RowOverlay& rows);
+  void Remove(Sessions::iterator at, RowOverlay& rows);
+  bool MaySpill(const Session& session, ApplyMoment moment) const;
+  Status Spill(Sessions::iterator at, RowOverlay& rows);
+  Status EvictOverLimits(ApplyMoment moment, RowOverlay& rows, std::uint64_t admitting = 0);
 
   SessionLimits limits_;
+  SpilledSessions spilled_;
   Sessions sessions_;
   UseOrder explicit_by_use_;
   UseOrder implicit_by_use_;

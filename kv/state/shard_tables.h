@@ -14,8 +14,8 @@ namespace decree::store {
 struct ShardTables {
   const SessionLimits session_limits;
   const HistoryLimits history_limits;
-  SessionTable sessions{session_limits};
   IdempotencyTable answers{session_limits.idempotency};
+  SessionTable sessions{session_limits, answers};
   History history{history_limits};
   ShardQuotas quotas = {};
 

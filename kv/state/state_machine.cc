@@ -255,9 +255,11 @@ ColdRows KvMachine::Prefetch(const consensus::ChosenDecree& chosen) {
   const WallMs time_ms = std::max(payload.batch()->time_ms, impl_->facts.time_ms);
   for (const CommandView& command : payload.batch()->commands) {
     VisitKeys(command, [&](const KeyAccess& access) { visit(access.key); });
-    if (!command.once) continue;
-    const std::string row_key = OnceKey(*command.once);
-    if (WouldBlock(impl_->engine.TryGet(row_key))) cold.ranges.push_back({row_key, row_key, 0});
+    std::vector<std::string> row_keys = impl_->tables.sessions.RowsToAdmit(command.session);
+    if (command.once) row_keys.push_back(OnceKey(*command.once));
+    for (const std::string& row_key : row_keys) {
+      if (WouldBlock(impl_->engine.TryGet(row_key))) cold.ranges.push_back({row_key, row_key, 0});
+    }
   }
   VisitRanges(*payload.batch(), header, [&](const BatchOpView& op, const RangeHint* hint) {
     if (hint != nullptr && impl_->heads.changes().Reaches(*hint)) return;

@@ -25,5 +25,19 @@ TEST(GoldenSessionsTest, AnImplicitSessionLeavesItsIssueTime) {
   }
 }
 
+TEST(GoldenSessionsTest, AnEvictedSessionIsSpilledAtLevel6) {
+  const Command put{.session = {7, 3, 2, ImplicitlyOpened(900)}, .key = "k", .value = "v"};
+  store::MachineOnDisk replica;
+  replica.Reopen({}, {.sessions = 1});
+  replica.ApplyAtLevel6({put, store::OpenCommand(8)});
+  GoldenFile::Lines lines{
+      {"payload", EncodePayload({.level_5 = true, .level_6 = true}, {4, {put}})}};
+  for (const std::string& row : {store::SpilledSessions::RowKey(put.session),
+                                 std::string("mspilled"), std::string("mhash")}) {
+    lines.emplace_back(row, replica.engine().Get(row).value().value());
+  }
+  EXPECT_EQ(GoldenFile("sessions.txt", kSixthRelease).All(lines), lines) << kUpgradeAdvice;
+}
+
 }  // namespace
 }  // namespace decree::formats

@@ -109,5 +109,29 @@ TEST_F(HttpSessionTest, AnExpectedClusterIsCheckedOnceTheNodeHasOne) {
   EXPECT_EQ(door.operations, 1U);
 }
 
+TEST_F(HttpSessionTest, AnIdOfLevel6WorksAtANodeThatHasNotLearnedTheLevel) {
+  door.level = kFormatLevel5;
+  EXPECT_EQ(PutIn("00000000000003840123456789abcdef012345672bf35442").status, 201);
+  EXPECT_EQ(store.last.session.client, 0x8e14beae558daec9U);
+}
+
+TEST_F(HttpSessionTest, AnIdempotencyKeyCanNameAWriteOfASession) {
+  const auto put = [this](const std::string& fields, const char* value = "v") {
+    std::string key = "decree-repeat." + fields;
+    key.resize(256, '-');
+    return Ask("PUT", "/v1/kv/a", "Idempotency-Key: " + key + "\r\n", value).status;
+  };
+  const std::string head = "PUT.8f241a3ba4156c5f029226999d28b73b917bc3304f75d1d6501b936079eb25cb.";
+  const std::string whole = head + "3." + id_ + ".";
+  for (std::size_t size = 0; size < whole.size(); ++size)
+    EXPECT_EQ(put(whole.substr(0, size)), 400) << size;
+  EXPECT_EQ(put(head + "0." + id_ + "."), 400);
+  EXPECT_EQ(put(whole, "other"), 422);
+  EXPECT_EQ(door.operations, 0U);
+  EXPECT_EQ(put(whole), 201);
+  EXPECT_EQ(Encode(store.last.session), Encode(SessionRef{client_, 3, 1, ImplicitlyOpened(900)}));
+  EXPECT_EQ(store.last.idempotency_key, "");
+}
+
 }  // namespace
 }  // namespace decree::net

@@ -104,5 +104,63 @@ TEST_F(ImplicitSessionTest, TheAlarmCountsTenMinutesOfSessions) {
   EXPECT_EQ(machine().sessions().RecentPart(1000, time_ms() + 50 * kMinute), 200U);
 }
 
+class SpilledSessionTest : public ImplicitSessionTest {
+ protected:
+  SpilledSessionTest() { Reopen({}, {.sessions = 2}); }
+  CommandResult Send(const Command& command) { return ApplyAtLevel6({command}).at(0); }
+  void EvictAll() {
+    for (int i = 0; i < 2; ++i) Send(OpenCommand(++last_client_));
+  }
+
+ private:
+  std::uint64_t last_client_ = 100;
+};
+
+TEST_F(SpilledSessionTest, ARepeatGetsItsResultForAnHourAfterASplitAndARestart) {
+  EnterLevel4(6);
+  const CommandResult first = Send(PutOf(7, 5, 2));
+  EvictAll();
+  ASSERT_EQ(RowsWith("r"), 0U);
+  PassTime(60 * kMinute);
+  Split();
+  Reopen();
+  EXPECT_EQ(Encode(DoAtLevel5(PutOf(7, 5, 2))), Encode(first));
+  EXPECT_EQ(Send(PutOf(7, 5, 1)).code, Errc::kSessionExpired) << "it was acknowledged";
+  EXPECT_EQ(facts().last_version, 1U);
+  EXPECT_EQ(RowsWith("i") + RowsWith("x") + machine().Usage().answer_bytes, 0U);
+}
+
+TEST_F(SpilledSessionTest, AWriteThatNeverArrivedStillRuns) {
+  Send(PutOf(7, time_ms()));
+  EvictAll();
+  EXPECT_EQ(Send(PutOf(7, time_ms(), 2)).version, 2U);
+  EXPECT_EQ(Send(PutOf(8, time_ms() - 1)).version, 3U);
+}
+
+TEST_F(SpilledSessionTest, ItNeverRunsAgainAroundItsExpiry) {
+  for (std::uint64_t minutes = 69; minutes <= 72; ++minutes) {
+    const Command put = PutOf(minutes, time_ms() + kMinute);
+    const std::uint64_t version = Send(put).version;
+    EvictAll();
+    PassTime(minutes * kMinute);
+    EXPECT_EQ(Send(put).code, minutes < 71 ? Errc::kOk : Errc::kSessionExpired);
+    EXPECT_EQ(facts().last_version, version);
+  }
+}
+
+TEST_F(SpilledSessionTest, ACommandThatWasRefusedStaysRefused) {
+  EXPECT_EQ(ApplyAtLevel6({PutOf(9, 5), PutOf(8, 5), PutOf(7, 5)}).at(2).code,
+            Errc::kSessionExpired);
+  EXPECT_EQ(Send(PutOf(7, 5)).code, Errc::kSessionExpired);
+}
+
+TEST_F(SpilledSessionTest, ItLeavesMostOfTheRoomToIdempotencyKeys) {
+  Reopen({}, {.sessions = 2, .idempotency = {.bytes = 4000}});
+  for (std::uint64_t client = 1; client <= 30; ++client) Send(PutOf(client, client));
+  EXPECT_LT(machine().Usage().answer_bytes, 1200U);
+  EXPECT_EQ(Send(PutOf(20, 20)).code, Errc::kSessionExpired);
+  EXPECT_EQ(Send(PutOf(1, 1)).version, 1U);
+}
+
 }  // namespace
 }  // namespace decree::store

@@ -104,11 +104,18 @@ class MachineOnDisk {
         EncodePayload({.hashed = true, .root_depth = {root_depth}}, {time_ms_, {}}));
     EXPECT_TRUE(machine_->Apply({chosen}));
   }
-  CommandResult DoAtLevel5(Command command, std::optional<std::int64_t> clock_offset_ms = {}) {
+  std::vector<CommandResult> ApplyWith(const PayloadHeader& header, std::vector<Command> commands) {
     consensus::ChosenDecree chosen = BatchDecree(facts().applied.Next(), 0, {});
-    chosen.decree.payload = std::make_shared<const std::string>(EncodePayload(
-        {.clock_offset_ms = clock_offset_ms, .level_5 = true}, {time_ms_, {std::move(command)}}));
-    return machine_->Apply({chosen}).value().at(0).results.at(0);
+    chosen.decree.payload =
+        std::make_shared<const std::string>(EncodePayload(header, {time_ms_, std::move(commands)}));
+    return machine_->Apply({chosen}).value().at(0).results;
+  }
+  CommandResult DoAtLevel5(Command command, std::optional<std::int64_t> clock_offset_ms = {}) {
+    return ApplyWith({.clock_offset_ms = clock_offset_ms, .level_5 = true}, {std::move(command)})
+        .at(0);
+  }
+  std::vector<CommandResult> ApplyAtLevel6(std::vector<Command> commands) {
+    return ApplyWith({.level_5 = true, .level_6 = true}, std::move(commands));
   }
   // It becomes the lower half.
   void Split() {

@@ -158,7 +158,8 @@ class SessionTableTest : public testing::Test {
 
   MemDisk disk_{MemDiskOptions{}};
   std::unique_ptr<Engine> engine_ = disk_.OpenRows({ShardId{0}, ReplicaId{1}}).value();
-  SessionTable table_{SmallLimits()};
+  IdempotencyTable answers_;
+  SessionTable table_{SmallLimits(), answers_};
   std::uint64_t slot_ = 0;
   WallMs time_ms_ = 1;
   RowOverlay rows_{*engine_};
@@ -168,7 +169,7 @@ TEST_F(SessionTableTest, ClientThatNeverAcknowledgesLosesItsOldestResults) {
   table_.Open(1, Now(), rows_);
   for (std::uint64_t i = 1; i <= 6; ++i) {
     ASSERT_TRUE(Admitted(1, i));
-    table_.Remember({1, i, 0, 0}, {}, rows_);
+    table_.Remember({1, i, 0, 0}, {}, {}, rows_);
   }
   EXPECT_EQ(table_.Admit({1, 2, 0, 0}, Now(), rows_)->value().code, Errc::kSessionExpired);
   EXPECT_EQ(table_.Admit({1, 3, 0, 0}, Now(), rows_)->value().code, Errc::kOk);
@@ -180,7 +181,7 @@ TEST_F(SessionTableTest, ByteLimitEvictsTheLeastRecentlyUsed) {
   for (std::uint64_t client = 1; client <= 3; ++client) {
     table_.Open(client, Now(), rows_);
     ASSERT_TRUE(Admitted(client, 1));
-    table_.Remember({client, 1, 0, 0}, large, rows_);
+    table_.Remember({client, 1, 0, 0}, large, {}, rows_);
   }
   EXPECT_LE(table_.bytes(), 1000u);
   EXPECT_EQ(table_.count(), 2u);
@@ -192,7 +193,7 @@ TEST_F(SessionTableTest, AResultWithLargeValuesEvictsOnlyItsOwnSession) {
   table_.Open(1, Now(), rows_);
   table_.Open(2, Now(), rows_);
   ASSERT_TRUE(Admitted(2, 1));
-  table_.Remember({2, 1, 0, 0}, {.values = {std::string(100'000, 'x')}}, rows_);
+  table_.Remember({2, 1, 0, 0}, {.values = {std::string(100'000, 'x')}}, {}, rows_);
   EXPECT_TRUE(Admitted(1, 1));
   EXPECT_FALSE(Admitted(2, 2));
 }

@@ -208,7 +208,7 @@ void HttpRoutes::Route(std::size_t worker, HttpRequest& request, const Result<Ta
 }
 
 HttpSessions HttpRoutes::SessionsOf(std::size_t worker, const HttpRequest& request) const {
-  return {door_, runtime_.executor(worker), request.token};
+  return {door_, runtime_.executor(worker), request};
 }
 
 // Every answer about data names a node: the one that held the shard, else this one, which refused

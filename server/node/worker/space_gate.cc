@@ -12,6 +12,7 @@
 #include "kv/base/bug.h"
 #include "kv/base/mark.h"
 #include "kv/state/kv_rows.h"
+#include "kv/state/spilled_sessions.h"
 #include "server/node/worker/worker.h"
 
 namespace decree::node {
@@ -35,10 +36,13 @@ bool DecreeAddsData(const consensus::Decree& decree) {
 
 // Also true after a failed read, which applying the command then reports.
 bool MayRememberAnswer(const ShardHost& host, const CommandView& command) {
-  const store::StoredRow answer = host.engine().Get(
-      command.once ? store::OnceKey(*command.once)
-                   : store::ResultKey(command.session.client, command.session.sequence));
-  return !answer || answer->has_value();
+  const auto may_exist = [&host](const std::string& key) {
+    const store::StoredRow row = host.engine().Get(key);
+    return !row || row->has_value();
+  };
+  if (command.once) return may_exist(store::OnceKey(*command.once));
+  return may_exist(store::ResultKey(command.session.client, command.session.sequence)) ||
+         may_exist(store::SpilledSessions::RowKey(command.session));
 }
 
 RpcResponse GateResponse(const ShardHost& host, NodeId node, Errc code, std::string detail) {

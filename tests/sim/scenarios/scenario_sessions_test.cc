@@ -7,20 +7,33 @@
 namespace decree::sim {
 namespace {
 
-class SessionScenarioTest : public ScenarioTest {};
+class SessionScenarioTest : public ScenarioTest {
+ protected:
+  void CrashEachNodeWithFewSessions(FormatLevel level) {
+    ClusterOptions options{
+        .shards = 2, .max_wall_skew_ms = 500, .sessions = {.sessions = 3, .unscaled_depth = 0}};
+    options.format_level = level;
+    Form(3, options);
+    StartLoad({.max_think = 800 * kMillis, .transactions = {.max_pause = 200 * kMillis}});
+    for (MachineId victim = 1; victim <= 3; ++victim) {
+      world_.RunFor(4 * kSeconds);
+      cluster_->node(victim).Crash();
+      world_.RunFor(2 * kSeconds);
+      cluster_->BootAll();
+    }
+    StopLoad();
+    ExpectAllIsWell();
+  }
+};
 
 TEST_F(SessionScenarioTest, LateDuplicatesOfEvictedSessionsDoNotRunAgain) {
-  Form(3, {.shards = 2, .max_wall_skew_ms = 500, .sessions = {.sessions = 3, .unscaled_depth = 0}});
-  StartLoad({.max_think = 800 * kMillis, .transactions = {.max_pause = 200 * kMillis}});
-  for (MachineId victim = 1; victim <= 3; ++victim) {
-    world_.RunFor(4 * kSeconds);
-    cluster_->node(victim).Crash();
-    world_.RunFor(2 * kSeconds);
-    cluster_->BootAll();
-  }
-  StopLoad();
-  ExpectAllIsWell();
+  CrashEachNodeWithFewSessions(kFormatLevel5);
   EXPECT_TRUE(MarksReached().at("implicit_session_too_old"));
+}
+
+TEST_F(SessionScenarioTest, LateDuplicatesOfSpilledSessionsDoNotRunAgain) {
+  CrashEachNodeWithFewSessions(kFormatLevel6);
+  EXPECT_TRUE(MarksReached().at("spilled_session_restored"));
 }
 
 }  // namespace

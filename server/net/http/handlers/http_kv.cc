@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "kv/routing/idempotency.h"
+#include "server/net/http/handlers/http_repeat_key.h"
 #include "server/net/http/handlers/http_session.h"
 
 namespace decree::net {
@@ -164,6 +165,10 @@ Result<std::string> TakeIdempotencyKey(HttpRequest& request) {
 }
 
 Status SetIdempotencyKey(HttpRequest& request, Operation* operation) {
+  if (request.idempotency_key && IsRepeatKey(*request.idempotency_key)) {
+    operation->idempotency_key = *std::move(request.idempotency_key);  // for HttpSessions::Attach
+    return {};
+  }
   Result<std::string> key = TakeIdempotencyKey(request);
   if (!key) return key.error();
   if (!key->empty()) operation->tenant = request.only_prefix;

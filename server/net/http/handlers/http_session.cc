@@ -9,11 +9,12 @@
 #include "kv/base/cluster_name.h"
 #include "kv/base/hex.h"
 #include "server/net/http/handlers/http_kv.h"
+#include "server/net/http/handlers/http_repeat_key.h"
 
 namespace decree::net {
 namespace {
 
-// An ID has these hexadecimal parts. Without the checksum, a retry with another token or at another
+// An ID has these hexadecimal parts. Without the checksum, a retry by another owner or at another
 // cluster would open a second session and run again.
 constexpr std::size_t kIssueTimeDigits = kHex64Digits;
 constexpr std::size_t kNonceDigits = 24;
@@ -21,19 +22,31 @@ constexpr std::size_t kChecksumDigits = 8;
 constexpr std::size_t kUncheckedDigits = kIssueTimeDigits + kNonceDigits;
 
 struct SessionParameters {
-  std::string_view id;
+  std::string id;
   std::uint64_t sequence = 0;
   std::uint64_t oldest = 0;
 };
+
+bool IsSessionId(std::string_view text) {
+  return text.size() == kUncheckedDigits + kChecksumDigits &&
+         text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
+}
+
+// A repeat releases no response, because the session's client may still wait for earlier ones.
+Result<SessionParameters> TakeRepeatKey(Operation& write) {
+  Result<RepeatedWrite> repeated = ParseRepeatKey(write);
+  if (!repeated) return repeated.error();
+  if (!IsSessionId(repeated->session))
+    return Error(Errc::kInvalidArgument, "the Idempotency-Key is damaged");
+  write.idempotency_key.clear();
+  return SessionParameters{std::move(repeated->session), repeated->sequence, /*oldest=*/1};
+}
 
 Result<SessionParameters> ParseSessionParameters(const Target& target) {
   SessionParameters parsed;
   for (const auto& [name, value] : target.query) {
     if (name == "session") {
-      if (value.size() != kUncheckedDigits + kChecksumDigits ||
-          value.find_first_not_of("0123456789abcdef") != std::string::npos) {
-        return BadParameter(name, value, "an ID from POST /v1/sessions");
-      }
+      if (!IsSessionId(value)) return BadParameter(name, value, "an ID from POST /v1/sessions");
       parsed.id = value;
     } else if (IsSessionParameter(name)) {
       std::uint64_t& number = name == "sequence" ? parsed.sequence : parsed.oldest;
@@ -79,9 +92,11 @@ HttpResponse HttpSessions::Create(const HttpRequest& request, const Target& targ
 
 std::optional<HttpResponse> HttpSessions::Attach(const Target& target, Operation* write) const {
   const auto of_session = [](const auto& parameter) { return IsSessionParameter(parameter.first); };
-  if (std::ranges::none_of(target.query, of_session)) return std::nullopt;
-  const Result<SessionParameters> given = ParseSessionParameters(target);
-  if (!given) return BadRequest(given.error().detail());
+  const bool in_query = std::ranges::any_of(target.query, of_session);
+  if (!in_query && !IsRepeatKey(write->idempotency_key)) return std::nullopt;
+  const Result<SessionParameters> given =
+      in_query ? ParseSessionParameters(target) : TakeRepeatKey(*write);
+  if (!given) return ErrorResponse(given.error().code(), given.error().detail());
   if (!write->idempotency_key.empty()) {
     return BadRequest("a write takes either a session or an Idempotency-Key, not both");
   }
@@ -89,14 +104,13 @@ std::optional<HttpResponse> HttpSessions::Attach(const Target& target, Operation
   if (!node_.cluster() || node_.format_level() < kFormatLevel5) {
     return ErrorResponse(Errc::kUnavailable, "this node has not reached format level 5 yet");
   }
-  const std::string hash = ToHex(HashOf(given->id.substr(0, kUncheckedDigits)));
-  if (!hash.ends_with(given->id.substr(kUncheckedDigits))) {
+  const std::optional<std::uint64_t> client = ClientOf(given->id);
+  if (!client) {
     return ErrorResponse(Errc::kSessionExpired,
                          "the session was not issued for this token by this cluster",
                          NewIdMember(executor_.WallNow()));
   }
-  const std::uint64_t client = *ParseHex64(std::string_view(hash).substr(0, kHex64Digits));
-  write->session = {.client = std::max<std::uint64_t>(client, 1),
+  write->session = {.client = *client,
                     .sequence = given->sequence,
                     .acked_below = given->oldest,
                     .opened = ImplicitlyOpened(*ParseHex64(given->id.substr(0, kIssueTimeDigits)))};
@@ -111,15 +125,26 @@ HttpResponse HttpSessions::Expired(const OperationResult& result) const {
 }
 
 // Nodes of all releases must agree on it (docs/internals/storage-formats.md).
-TokenHash HttpSessions::HashOf(std::string_view unchecked_id) const {
-  return HashToken(ClusterName(node_.cluster()).append(ToHex(token_)).append(unchecked_id));
+std::string HttpSessions::HashOf(std::string_view unchecked_id, bool by_prefix) const {
+  const std::string owner = by_prefix ? "/" + prefix_ : ToHex(token_);
+  return ToHex(HashToken(ClusterName(node_.cluster()).append(owner).append(unchecked_id)));
+}
+
+// Both kinds of ID are in use while an upgrade is finalized.
+std::optional<std::uint64_t> HttpSessions::ClientOf(std::string_view id) const {
+  for (const bool by_prefix : {true, false}) {
+    const std::string hash = HashOf(id.substr(0, kUncheckedDigits), by_prefix);
+    if (!hash.ends_with(id.substr(kUncheckedDigits))) continue;
+    return std::max<std::uint64_t>(*ParseHex64(std::string_view(hash).substr(0, kHex64Digits)), 1);
+  }
+  return std::nullopt;
 }
 
 // The nonce is hashed because the same generator picks the IDs of this node's own sessions.
 std::string HttpSessions::NewIdMember(WallMs issued_ms) const {
   const std::string random = ToHex64(executor_.RandomWord()) + ToHex64(executor_.RandomWord());
   const std::string id = ToHex64(issued_ms) + ToHex(HashToken(random)).substr(0, kNonceDigits);
-  const std::string hash = ToHex(HashOf(id));
+  const std::string hash = HashOf(id, /*by_prefix=*/node_.format_level() >= kFormatLevel6);
   return R"("session":")" + id + hash.substr(hash.size() - kChecksumDigits) + '"';
 }
 

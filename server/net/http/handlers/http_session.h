@@ -3,8 +3,9 @@
 // headers.
 //
 // Nodes store nothing about an ID. Shards know its session (kv/api/implicit_session.h) by a hash of
-// the ID, the cluster and the token, so no request can name the session of another token or of a
-// native client.
+// the ID, the cluster and an owner, so no request can name the session of another owner or of a
+// native client. From format level 6 the owner is the token's key prefix, as for idempotency keys,
+// so a session survives a change of tokens. Below that level it is the token itself.
 #pragma once
 
 #include <optional>
@@ -23,11 +24,14 @@ inline constexpr std::string_view kSessionsPath = "/v1/sessions";
 
 bool IsSessionParameter(std::string_view name);
 
-// The sessions of one token. Use it on the executor's thread only.
+// The sessions of one request's sender. Use it on the executor's thread only.
 class HttpSessions {
  public:
-  HttpSessions(const NodeDoor& node, Executor& executor, const std::optional<TokenHash>& token)
-      : node_(node), executor_(executor), token_(token.value_or(TokenHash{})) {}
+  HttpSessions(const NodeDoor& node, Executor& executor, const HttpRequest& request)
+      : node_(node),
+        executor_(executor),
+        token_(request.token.value_or(TokenHash{})),
+        prefix_(request.only_prefix) {}
 
   HttpResponse Create(const HttpRequest& request, const Target& target) const;
   // Sets the write's session if the request names one. Returns the response if it must not run.
@@ -36,12 +40,14 @@ class HttpSessions {
   HttpResponse Expired(const OperationResult& result) const;
 
  private:
-  TokenHash HashOf(std::string_view unchecked_id) const;
+  std::string HashOf(std::string_view unchecked_id, bool by_prefix) const;  // hexadecimal
+  std::optional<std::uint64_t> ClientOf(std::string_view id) const;         // none: another owner's
   std::string NewIdMember(WallMs issued_ms) const;  // "session":"..."
 
   const NodeDoor& node_;
   Executor& executor_;
   TokenHash token_;
+  std::string prefix_;
 };
 
 }  // namespace decree::net
