@@ -1261,7 +1261,7 @@ components:
               state: {type: string, enum: [ok, failed, draining, drained, removed]}
               replicas: {type: integer, description: Absent before release 0.5.0}
               replica_bytes: {type: integer, description: 'Estimated size of its replicas on disk. Absent before release 0.5.0'}
-              high: {type: boolean, description: 'It is full or above disk_high_percent. Absent before release 0.5.0'}
+              high: {type: boolean, description: 'It is full or above its high mark. Absent before release 0.5.0'}
         health: {type: string, enum: [healthy, slow, unsteady], description: Absent before release 0.5.0}
         load: {type: [number, 'null'], description: 'Share of the time in which its workers run or wait for a CPU. Null below format level 5. Absent before release 0.5.0'}
         speed: {type: number, description: 'Relative to the fastest node. It is 1 until the node has been a bottleneck. Absent before release 0.5.0'}
@@ -1493,7 +1493,7 @@ components:
         drain: {$ref: '#/components/schemas/Switch'}
         replicas: {type: integer, minimum: 1, maximum: 5, description: 'Replication factor; if it is even, one replica is a learner'}
         threshold_percent: {type: integer, minimum: 1, maximum: 100}
-        disk_high_percent: {type: integer, minimum: 10, maximum: 100, description: 'Replicas leave a disk above this while others have room. Below format level 5 it is absent, setting it returns 422, and 90 applies'}
+        disk_high_percent: {type: integer, minimum: 10, maximum: 100, description: 'Replicas leave a disk above this while others have room. Until it is set, 10 GiB free is enough. Below format level 5 it is absent, setting it returns 422, and 90 applies'}
         move_rate_bytes_per_s: {type: integer, minimum: 1024, maximum: 1099511627776}
         moves_per_disk: {type: integer, minimum: 1, maximum: 64, description: 'Maximum concurrent moves per disk in each direction. A shard under 64 MiB counts as a fraction of a move, at least 1/16'}
         dead_node_delay_s: {type: integer, minimum: 1}

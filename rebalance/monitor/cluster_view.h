@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "kv/base/time.h"
+#include "rebalance/monitor/disk_limits.h"
 #include "rebalance/monitor/node_report.h"
 #include "rebalance/placement/placement.h"
 
@@ -109,24 +110,12 @@ inline bool CouldRelieve(double load, double busy_load) {
          busy_load - load >= std::clamp(1 - busy_load, kNoise, kSpareTime);
 }
 
-// Replicas leave a disk that uses more than this. A full disk always does.
-inline std::uint64_t HighMarkBytes(const Settings& settings, std::uint64_t capacity) {
-  const double mark = static_cast<double>(capacity) * settings.disk_high_percent / 100;
-  return capacity == 0 ? UINT64_MAX : std::min(static_cast<std::uint64_t>(mark), capacity - 1);
-}
-
-// No move or split may fill a disk beyond this share. The gap to the high mark keeps replicas from
-// going back and forth, and a node refuses a snapshot at 95 %.
-inline double TargetLimit(const Settings& settings) {
-  return (std::min(settings.disk_high_percent, 95U) - 5) / 100.0;
-}
-
 inline bool IsAboveHighMark(const Settings& settings, const NodeReport& node,
                             const DiskReport& disk) {
   const auto vitals = node.vitals.disks.find(disk.incarnation);
   const std::uint64_t reserved =
       vitals == node.vitals.disks.end() ? 0 : vitals->second.reserved_bytes;
-  return disk.used_bytes + reserved > HighMarkBytes(settings, disk.capacity_bytes);
+  return disk.used_bytes + reserved > DiskLimits(settings, disk.capacity_bytes).HighMark();
 }
 
 }  // namespace decree::rebalance

@@ -322,8 +322,12 @@ CommandResult PlacementState::On(const ChangeLevel5Settings& change, const Momen
   }
   CommandResult result = On(change.others, now);
   if (result.code != Errc::kOk) return result;
-  settings_.disk_high_percent = mark;
-  TouchDiskHighMark();
+  // Release 0.5.0 writes the row in any case, and all replicas must have the same rows.
+  if (change.disk_high_percent || format_level_ < kFormatLevel6) {
+    settings_.disk_high_percent = mark;
+    settings_.disk_high_percent_is_set = true;
+    TouchDiskHighMark();
+  }
   if (change.follower_reads) SetFollowerReads(*change.follower_reads);
   return result;
 }

@@ -177,6 +177,7 @@ struct Settings {
   SplitSettings split;                    // likewise
   std::uint32_t disk_high_percent = 90;   // likewise, from format level 5 on
   bool follower_reads = true;             // likewise
+  bool disk_high_percent_is_set = false;  // its row exists, and it holds for disks of any size
   bool operator==(const Settings&) const = default;
   DECREE_FIELDS(rebalance, repair, drain, replicas, threshold_percent, move_rate_bytes_per_s,
                 moves_per_disk, dead_node_delay_s, switch_wait_ms, move_stall_s)

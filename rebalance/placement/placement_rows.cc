@@ -203,7 +203,10 @@ bool PlacementState::DecodeRow(const std::string& key, const std::string& value)
   if (key == kLeaderZonesRow) return DecodeInto(settings_.leader_zones, value);
   if (key == kSplitSettingsRow) return DecodeInto(settings_.split, value);
   if (key == kSplitWaitsRow) return DecodeInto(split_waits_, value);
-  if (key == kDiskHighMarkRow) return DecodeInto(settings_.disk_high_percent, value);
+  if (key == kDiskHighMarkRow) {
+    settings_.disk_high_percent_is_set = true;
+    return DecodeInto(settings_.disk_high_percent, value);
+  }
   if (key == kFollowerReadsRow) return DecodeInto(settings_.follower_reads, value);
   if (key.size() < 3 || key[0] != 'p') return false;
   const std::string_view id = std::string_view(key).substr(2);

@@ -115,7 +115,7 @@ void Goals::MeasureDisks() {
     Mutable(Metric::kSpace).bins[i] = {
         static_cast<double>(disk.capacity),
         static_cast<double>(used - std::min(used, disk.leaving)),
-        static_cast<double>(HighMarkBytes(layout_.settings(), disk.capacity))};
+        static_cast<double>(DiskLimits(layout_.settings(), disk.capacity).HighMark())};
   }
 }
 
@@ -304,7 +304,8 @@ std::string Goals::Reason(Metric metric, DiskIndex from, DiskIndex to) const {
   if (metric == Metric::kSpace) {
     return layout_.NameOf(source) + " is " + FormatDecimal(100 * Of(metric).Level(from), 1) +
            " % full, above the high mark of " +
-           std::to_string(layout_.settings().disk_high_percent) + " %";
+           DescribeDiskUse(DiskLimits(layout_.settings(), source.capacity).HighMark(),
+                           source.capacity);
   }
   const DiskLoad& target = layout_.disks()[to];
   const bool rates = metric == Metric::kLoad || metric == Metric::kRate;

@@ -1,7 +1,6 @@
 #include "rebalance/planner/layout.h"
 
 #include <algorithm>
-#include <cmath>
 #include <tuple>
 
 #include "kv/base/check.h"
@@ -290,26 +289,23 @@ std::string_view Layout::Obstacle(const ShardLayout& shard, const Copy* leaving,
   // One more is for the placement group.
   const std::uint64_t most = disk.vitals.max_replicas;
   if (most != 0 && disk.shards.size() + shard.numbered() >= most) return "open_files";
-  return WithinLimit(disk, disk.UsedAfter(shard.space, room), room) ? "" : "disk_full";
+  return disk.UsedAfter(shard.space, room) <= LimitOf(disk, room) ? "" : "disk_full";
 }
 
-bool Layout::WithinLimit(const DiskLoad& disk, std::uint64_t used, Room room) const {
-  constexpr double kSwapLimit = 0.94;  // a node refuses a snapshot at 95 %
-  const double share = room == Room::kForSwap ? kSwapLimit : TargetLimit(settings());
-  return !disk.capacity || static_cast<double>(used) <= share * static_cast<double>(disk.capacity);
+std::uint64_t Layout::LimitOf(const DiskLoad& disk, Room room) const {
+  const DiskLimits limits(settings(), disk.capacity);
+  if (room == Room::kForRepair) return limits.ForRepair();
+  return room == Room::kForSwap ? limits.ForSwap() : limits.ForTarget();
 }
 
-std::string Layout::WhyNot(std::string_view rule, const ShardLayout& shard,
-                           const DiskLoad& disk) const {
+std::string Layout::WhyNot(std::string_view rule, const ShardLayout& shard, const DiskLoad& disk,
+                           Room room) const {
   const std::string node = "node " + ToString(disk.node);
   const std::string name = "disk " + std::to_string(disk.index) + " of " + node;
   if (rule == "node_holds_replica") return node + " holds a copy already";
   if (rule == "disk_full") {
-    const double share =
-        static_cast<double>(disk.used + shard.space) / static_cast<double>(disk.capacity);
-    return name + " would be " + std::to_string(std::lround(share * 100)) +
-           " % full, the limit is " + std::to_string(std::lround(TargetLimit(settings()) * 100)) +
-           " %";
+    return name + " would be " + DescribeDiskUse(disk.UsedAfter(shard.space, room), disk.capacity) +
+           " full, the limit is " + DescribeDiskUse(LimitOf(disk, room), disk.capacity);
   }
   if (rule == "in_flight") return "another move of the shard comes first";
   if (rule == "open_files") {
@@ -342,13 +338,21 @@ std::string Layout::WhyNoTarget(const ShardLayout& shard, const Copy* leaving) c
     if (rule == "disk_full" && (!full || share(disk) < share(*full))) full = &disk;
     if (rule == "not_open" && !holds && !closed) closed = &disk;
   }
-  if (full) return WhyNot("disk_full", shard, *full);
+  if (full) return WhyNot("disk_full", shard, *full, MostRoomFor(leaving));
   if (closed) return WhyNot("not_open", shard, *closed);
   return "every node has its copy";
 }
 
 DiskIndex Layout::BestTarget(const ShardLayout& shard, const Copy* leaving,
                              std::optional<ZoneCollisions> below) const {
+  const DiskIndex roomy = BestTargetWithin(Room::kNow, shard, leaving, below);
+  const Room most = MostRoomFor(leaving);
+  return roomy != kNoDisk || most == Room::kNow ? roomy
+                                                : BestTargetWithin(most, shard, leaving, below);
+}
+
+DiskIndex Layout::BestTargetWithin(Room room, const ShardLayout& shard, const Copy* leaving,
+                                   std::optional<ZoneCollisions> below) const {
   using Rank = std::tuple<bool, ZoneCollisions, double, double, NodeId, Incarnation>;
   std::optional<Rank> best;
   DiskIndex chosen = kNoDisk;
@@ -357,7 +361,7 @@ DiskIndex Layout::BestTarget(const ShardLayout& shard, const Copy* leaving,
     const bool only_level_counts =
         best && shard.numbered() && !std::get<0>(*best) && std::get<1>(*best).all == 0;
     if (only_level_counts && disk.CountLevel(shard.count()) > std::get<2>(*best)) continue;
-    if (!Obstacle(shard, leaving, disk).empty()) continue;
+    if (!Obstacle(shard, leaving, disk, room).empty()) continue;
     const ZoneCollisions collisions = Collisions(shard, leaving, disk);
     if (below && collisions >= *below) continue;
     const bool weighs = shard.numbered();

@@ -21,9 +21,10 @@ inline constexpr DiskIndex kNoDisk = static_cast<DiskIndex>(-1);
 
 // How full a move may make its target.
 enum class Room : std::uint8_t {
-  kNow,              // up to TargetLimit
+  kNow,              // up to DiskLimits::ForTarget
   kAfterDepartures,  // the same, once the replicas that are leaving it have gone
   kForSwap,          // nearly full, because a larger replica leaves it next
+  kForRepair,        // above the high mark, because the shard lacks a replica
 };
 
 struct ShardLayout;
@@ -55,7 +56,15 @@ struct DiskLoad {
   std::uint64_t bytes = 0;
   std::vector<ShardLayout*> shards;  // the numbered ones, in order
 
+  // A disk sets aside the size of its largest replica for compactions (store::FileReserve).
+  std::uint64_t ReserveGrowth(std::uint64_t replica_bytes) const {
+    constexpr std::uint64_t kMaxReserveBytes = std::uint64_t{1} << 30;
+    const std::uint64_t reserve = std::min(replica_bytes, kMaxReserveBytes);
+    return reserve - std::min(reserve, largest);
+  }
   std::uint64_t UsedAfter(std::uint64_t more, Room room) const {
+    // This near the top, the reserve decides whether the disk still takes writes.
+    if (room == Room::kForRepair) return used + more + vitals.reserved_bytes + ReserveGrowth(more);
     return used + more - (room == Room::kAfterDepartures ? std::min(used, leaving) : 0);
   }
   double CountLevel(double more = 0) const { return (count + more) / weight; }
@@ -164,16 +173,17 @@ class Layout {
   // Empty if a copy of the shard may go to that disk while `leaving` goes away; else the rule.
   std::string_view Obstacle(const ShardLayout& shard, const Copy* leaving,
                             const DiskLoad& disk, Room room = Room::kNow) const;
-  bool WithinLimit(const DiskLoad& disk, std::uint64_t used, Room room) const;
+  std::uint64_t LimitOf(const DiskLoad& disk, Room room) const;  // in bytes used
   // That rule in words and figures: "disk 3 of node 2 would be 91 % full, the limit is 85 %".
-  std::string WhyNot(std::string_view rule, const ShardLayout& shard, const DiskLoad& disk) const;
+  std::string WhyNot(std::string_view rule, const ShardLayout& shard, const DiskLoad& disk,
+                     Room room = Room::kNow) const;
   // "node 2", or "disk 1 of node 2" if it has several.
   std::string NameOf(const DiskLoad& disk) const;
   // What keeps the disk that comes nearest from taking a copy, if none can.
   std::string WhyNoTarget(const ShardLayout& shard, const Copy* leaving) const;
   // The best disk by zone, then by count, then by bytes; one to which the shard's last moves were
   // rolled back only if there is no other. kNoDisk if there is none, or none with fewer collisions
-  // than `below`.
+  // than `below`. A missing replica goes above the high mark if no disk has room below it.
   DiskIndex BestTarget(const ShardLayout& shard, const Copy* leaving,
                        std::optional<ZoneCollisions> below = {}) const;
 
@@ -196,6 +206,12 @@ class Layout {
   double Spread() const;
 
  private:
+  // The most room that a new copy may take. Without `leaving`, it adds to the shard's copies.
+  Room MostRoomFor(const Copy* leaving) const {
+    return leaving == nullptr || IsLost(*leaving) ? Room::kForRepair : Room::kNow;
+  }
+  DiskIndex BestTargetWithin(Room room, const ShardLayout& shard, const Copy* leaving,
+                             std::optional<ZoneCollisions> below) const;
   void AddDisks();
   void NoteFailedMoves();
   void AddShard(ShardId id, const ShardRecord& record);

@@ -45,18 +45,15 @@ bool MoveRules::MustBeVacated(const ShardLayout& shard, const Copy& copy, NodeId
   });
 }
 
-// A disk sets aside the size of its largest replica for compactions (store::FileReserve). If that
-// took it above the high mark, the replica would have to leave again.
+// If its reserve took the disk above the high mark, the replica would have to leave again.
 bool MoveRules::LeavesRoomForReserve(const PlanStep& step, Room room) const {
-  constexpr std::uint64_t kMaxReserveBytes = std::uint64_t{1} << 30;
   const DiskLoad& disk = layout_.disks()[step.to];
-  const std::uint64_t reserve = std::min(step.shard->space, kMaxReserveBytes);
-  const std::uint64_t growth = reserve - std::min(reserve, disk.largest);
+  const std::uint64_t growth = disk.ReserveGrowth(step.shard->space);
   if (growth == 0 && disk.vitals.reserved_bytes == 0) return true;
   const std::uint64_t after = disk.UsedAfter(step.shard->space, room) + disk.vitals.reserved_bytes;
-  if (!layout_.WithinLimit(disk, after, room)) return false;
+  if (after > layout_.LimitOf(disk, room)) return false;
   return room == Room::kForSwap ||
-         after + growth <= HighMarkBytes(layout_.settings(), disk.capacity);
+         after + growth <= DiskLimits(layout_.settings(), disk.capacity).HighMark();
 }
 
 bool MoveRules::Preferred(const ShardLayout& shard, NodeId node) const {

@@ -173,18 +173,15 @@ std::optional<SplitObstacle> FindFullDisk(const ClusterView& view, const Replica
   const auto& disks = view.state->Node(place.node)->disks;
   const auto disk = std::ranges::find(disks, place.disk, &DiskRecord::incarnation);
   const auto used = view.disk_used_bytes.find(place.disk);
-  const double limit = TargetLimit(view.state->settings());
-  if (disk == disks.end() || disk->capacity_bytes == 0 || used == view.disk_used_bytes.end() ||
-      static_cast<double>(used->second + bytes) <=
-          limit * static_cast<double>(disk->capacity_bytes)) {
-    return std::nullopt;
-  }
+  if (disk == disks.end() || used == view.disk_used_bytes.end()) return std::nullopt;
+  const std::uint64_t limit = DiskLimits(view.state->settings(), disk->capacity_bytes).ForTarget();
+  if (used->second + bytes <= limit) return std::nullopt;
   return SplitObstacle{
       "disk_full",
       {Errc::kImpossible,
        "disk " + disk->path + " of node " + ToString(place.node) + " would be more than " +
-           std::to_string(std::lround(100 * limit)) +
-           " % full with a second copy of the shard; free space or add a larger disk"}};
+           DescribeDiskUse(limit, disk->capacity_bytes) +
+           " full with a second copy of the shard; free space or add a larger disk"}};
 }
 
 // A split needs room for a second copy. A shard that has outgrown that could leave its disk only

@@ -90,9 +90,11 @@ void ClusterModel::EndMoves() {
     ModelledShard& shard = truth.shards.at(move.shard);
     bool fails = move.cancelled || random_.Chance(rollback_chance);
     if (move.target.replica && move.target.voter) {  // not the promotion of a learner
-      const auto capacity = static_cast<double>(truth.state.Disk(move.target)->capacity_bytes);
+      const std::uint64_t capacity = truth.state.Disk(move.target)->capacity_bytes;
+      const auto limit =
+          static_cast<double>(capacity - CappedHeadroom(capacity, kSnapshotHeadroomPercent));
       fails = fails || truth.nodes.at(move.target.node).down ||
-              truth.UsedBytes()[move.target.disk] + shard.disk_bytes() > 0.95 * capacity;
+              truth.UsedBytes()[move.target.disk] + shard.disk_bytes() > limit;
       if (!fails) counts_.bytes += shard.disk_bytes();
     }
     if (fails) {

@@ -14,8 +14,8 @@ class Trial {
   explicit Trial(std::uint64_t seed) : random_(seed), model_(DrawFounding(), seed) {
     for (auto& [id, node] : model_.truth.nodes) DrawSpeed(node);
     DrawShards();
-    ChangeLevel5Settings settings{
-        random_.Chance(0.8) ? 90 : static_cast<std::uint32_t>(random_.Between(50, 95))};
+    ChangeLevel5Settings settings;
+    if (!random_.Chance(0.8)) settings.disk_high_percent = random_.Between(50, 95);
     settings.others.split->automatic = random_.Chance(0.15);
     settings.others.split->bytes = static_cast<std::uint64_t>(4 * disk_bytes_);
     model_.Apply(settings);

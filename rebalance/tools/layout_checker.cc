@@ -96,8 +96,21 @@ class LayoutChecker {
     }
   }
 
+  // The bytes that a limit allows. Without a set mark, only the last 100 GiB of a disk count.
+  double Allowed(const Disk& disk, double share, bool always_capped = false) const {
+    const bool capped = always_capped || !truth_.state.settings().disk_high_percent_is_set;
+    return disk.capacity -
+           (1 - share) * (capped ? std::min(disk.capacity, 100 * 0x1p30) : disk.capacity);
+  }
+
+  // The disk's reserve may grow by the size of the replica.
+  bool FitsIfMissing(std::size_t shard, std::size_t to) const {
+    return disks_[to].used() + 2 * kOverestimate * sizes_[shard] <
+           Allowed(disks_[to], 0.93, /*always_capped=*/true);
+  }
+
   bool IsHigh(const Disk& disk) const {
-    return disk.stays && disk.used() > mark_ * disk.capacity + 1;
+    return disk.stays && disk.used() > Allowed(disk, mark_) + 1;
   }
 
   bool Fits(std::size_t shard, std::size_t to, double freed = 0) const {
@@ -106,7 +119,7 @@ class LayoutChecker {
     const double after = disk.used() + size - kUnderestimate * freed;
     const double more_reserve =
         std::max(0.0, std::min(size, 0x1p30) - kUnderestimate * disk.reserve);
-    return after < (mark_ - 0.05) * disk.capacity && after + more_reserve < mark_ * disk.capacity;
+    return after < Allowed(disk, mark_ - 0.05) && after + more_reserve < Allowed(disk, mark_);
   }
 
   std::ptrdiff_t OthersInZone(std::size_t shard, std::size_t without, std::size_t disk) const {
@@ -132,6 +145,7 @@ class LayoutChecker {
     const Disk& source = disks_[from];
     const bool has_quorum = source.up || places_[shard].size() >= 3;
     if (!has_quorum || !MayGo(shard, from, to)) return nullptr;
+    if (!source.up && FitsIfMissing(shard, to)) return "a dead replica could be rebuilt";
     const bool relieves = IsHigh(source) && MayGoOptionally(shard, from, to);
     if (!Fits(shard, to))
       return relieves && CanSwap(shard, from, to) ? "a swap would relieve a disk" : nullptr;
@@ -152,7 +166,7 @@ class LayoutChecker {
       if (!places_[small].contains(to) || sizes_[large] < 1.6 * sizes_[small] || IsHigh(disks_[to]))
         continue;
       const bool fits_first =
-          disks_[from].used() + kOverestimate * sizes_[small] < 0.94 * disks_[from].capacity;
+          disks_[from].used() + kOverestimate * sizes_[small] < Allowed(disks_[from], 0.94);
       if (fits_first && MayGoOptionally(small, to, from) && Fits(large, to, sizes_[small]))
         return true;
     }

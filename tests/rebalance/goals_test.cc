@@ -13,6 +13,7 @@ class GoalCluster : public PlannedCluster {
  public:
   GoalCluster(std::uint32_t shards, std::uint32_t replicas, std::uint64_t nodes)
       : PlannedCluster(shards, replicas) {
+    Do(ChangeLevel5Settings{90});
     for (std::uint64_t node = 2; node <= nodes; ++node) Join(node);
     Settle();
     for (std::uint32_t i = 0; replicas == 1 && i < shards; ++i) {  // in turn

@@ -52,8 +52,6 @@ Result<Incarnation> FindDisk(const rebalance::PlacementState& state, NodeId node
                "node " + ToString(node) + " has no disk " + std::to_string(index));
 }
 
-std::string Percent(double share) { return std::to_string(std::lround(100 * share)) + " %"; }
-
 Error Impossible(std::string detail) { return Error(Errc::kImpossible, std::move(detail)); }
 // What stopping a node under maintenance would do to the shards that have no other voter.
 std::string SoleVoterNote(const rebalance::PlacementState& state, NodeId node, WallMs now) {
@@ -189,23 +187,27 @@ Result<rebalance::StartMove> Impl::Placed(rebalance::StartMove start) const {
     return sum;
   };
   const Incarnation named = start.to_disk;
-  std::optional<double> least;
+  std::optional<std::pair<bool, double>> least;  // whether it is over its limit, and how full
+  std::string figures;
   for (const rebalance::DiskRecord& disk : node->disks) {
     const bool other = named && disk.incarnation != named;
     const bool same = held_here && held->disk == disk.incarnation;
     const auto used = view.disk_used_bytes.find(disk.incarnation);
     const bool known = used != view.disk_used_bytes.end() && disk.capacity_bytes > 0;
     if (other || same || !known || !disk.takes_replicas()) continue;
-    const double full = static_cast<double>(used->second + bytes + coming(disk.incarnation)) /
-                        static_cast<double>(disk.capacity_bytes);
+    const std::uint64_t capacity = disk.capacity_bytes;
+    const std::uint64_t after = used->second + bytes + coming(disk.incarnation);
+    const std::uint64_t limit = rebalance::DiskLimits(state.settings(), capacity).ForTarget();
+    const std::pair full(after > limit, static_cast<double>(after) / static_cast<double>(capacity));
     if (least && full >= *least) continue;
     least = full;
     start.to_disk = disk.incarnation;
+    figures = rebalance::DescribeDiskUse(after, capacity) +
+              " full after the move, above the limit of " +
+              rebalance::DescribeDiskUse(limit, capacity);
   }
-  const double limit = TargetLimit(state.settings());
-  if (!least || *least <= limit) return start;
-  return Impossible("the disk of node " + ToString(start.to) + " would be " + Percent(*least) +
-                    " full after the move, above the limit of " + Percent(limit) +
+  if (!least || !least->first) return start;
+  return Impossible("the disk of node " + ToString(start.to) + " would be " + figures +
                     "; free space or choose another target");
 }
 

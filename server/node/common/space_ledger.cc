@@ -3,12 +3,15 @@
 #include <algorithm>
 #include <string>
 
+#include "kv/base/headroom.h"
+
 namespace decree::node {
 namespace {
 
 std::uint64_t UsableFreeBytes(const store::Disk& disk) {
   const store::DiskSpace space = disk.space();
-  const std::uint64_t limit = space.capacity_bytes - space.capacity_bytes / 20;
+  const std::uint64_t limit =
+      space.capacity_bytes - CappedHeadroom(space.capacity_bytes, kSnapshotHeadroomPercent);
   return limit - std::min(space.used_bytes, limit);
 }
 

@@ -1,5 +1,5 @@
 // The room on one file system that is set aside for rows on their way to it: what a move is
-// promised, no other is promised too. The disk itself says what is free; its last twentieth is
+// promised, no other is promised too. The disk itself says what is free; its headroom is
 // promised to nobody, logs and compactions need some. Any thread.
 #pragma once
 
