@@ -4,6 +4,7 @@
 #include <thread>
 
 #include "client/bulk/importer.h"
+#include "client/cli/commands/stall_reporter.h"
 #include "client/cli/interrupt.h"
 
 namespace decree::cli {
@@ -92,8 +93,8 @@ Status Demo::StartCluster() {
   auto db = cluster_->Connect(kDemoTimeout);
   if (!db) return db.error();
   db_.emplace(std::move(*db));
-  auto ok = AwaitCluster(*db_, "/v1/admin/cluster", "three healthy replicas of every shard",
-                         kHealPatience, [](const json::value& c) { return Healthy(c, 3); });
+  auto ok =
+      AwaitHealthy(*db_, 3, "three healthy replicas of every shard", kHealPatience, context_.out);
   if (ok) {
     context_.out << "  all shards have three replicas after " << FormatSeconds(SecondsSince(began))
                  << std::endl;
@@ -150,6 +151,7 @@ Status Demo::AddNodeAndWait() {
                << cluster_->nodes().back().process.pid() << std::endl;
   int even_in_a_row = 0;
   Spread spread;
+  StallReporter stalls(*db_);
   while (even_in_a_row < kEvenInARow) {
     if (Interrupted()) return GivenUp();
     if (Clock::now() - began > kDemoMovePatience) {
@@ -157,6 +159,7 @@ Status Demo::AddNodeAndWait() {
                    "timed out waiting for replicas to be balanced: " + spread.ToString());
     }
     std::this_thread::sleep_for(std::chrono::milliseconds(250));
+    board.Interject(stalls.Observe(static_cast<double>(board.done())));
     const auto nodes = GetJson(*db_, "/v1/admin/nodes");
     const auto moves = GetJson(*db_, "/v1/admin/moves");
     const auto cluster = GetJson(*db_, "/v1/admin/cluster");
@@ -198,8 +201,7 @@ Status Demo::KillAndRestart() {
   if (auto ok = Serve(); !ok) return ok;
   if (auto ok = cluster_->Restart(victim); !ok) return ok;
   load_->UseHttp(cluster_->Endpoints(&DemoNode::http));
-  return AwaitCluster(*db_, "/v1/admin/cluster", "a healthy cluster after the restart",
-                      kHealPatience, [](const json::value& c) { return Healthy(c, 4); });
+  return AwaitHealthy(*db_, 4, "a healthy cluster after the restart", kHealPatience, context_.out);
 }
 
 Status Demo::Verify() {

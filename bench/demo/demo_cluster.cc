@@ -4,6 +4,7 @@
 #include <iterator>
 #include <thread>
 
+#include "client/cli/commands/stall_reporter.h"
 #include "client/cli/interrupt.h"
 #include "decree/node.h"
 
@@ -142,18 +143,17 @@ Result<json::value> GetJson(Client& db, const std::string& target) {
   return answer;
 }
 
-Status AwaitCluster(Client& db, const std::string& target, const std::string& what,
-                    std::chrono::seconds patience,
-                    const std::function<bool(const json::value&)>& done) {
-  const auto deadline = std::chrono::steady_clock::now() + patience;
+Status AwaitHealthy(Client& db, std::size_t nodes, const std::string& what,
+                    std::chrono::seconds timeout, std::ostream& out) {
+  const auto deadline = std::chrono::steady_clock::now() + timeout;
+  StallReporter stalls(db);
   std::string last = "no response";
   while (std::chrono::steady_clock::now() < deadline) {
     if (Interrupted()) return GivenUp();
-    const auto reply = db.Admin("GET", target);
-    boost::system::error_code bad;
-    if (reply) last = reply->body;
-    const json::value answer = reply ? json::parse(reply->body, bad) : json::value();
-    if (reply && reply->status < 400 && !bad && done(answer)) return {};
+    const Result<json::value> cluster = GetJson(db, "/v1/admin/cluster");
+    if (cluster && Healthy(*cluster, nodes)) return {};
+    last = cluster ? json::serialize(*cluster) : cluster.error().detail();
+    out << stalls.Observe(cluster ? Number(*cluster, "shards_healthy") : 0) << std::flush;
     std::this_thread::sleep_for(std::chrono::milliseconds(100));
   }
   return Error(Errc::kUnavailable, "timed out waiting for " + what + "; last response: " + last);

@@ -60,9 +60,8 @@ class DemoCluster {
 // So many nodes are up, every shard has its voters and a leader, and nothing moves.
 bool Healthy(const json::value& cluster, std::size_t nodes);
 Result<json::value> GetJson(Client& db, const std::string& target);
-// Asks until `done` says so; an error when the time is over or the user gives up. `what` is for it.
-Status AwaitCluster(Client& db, const std::string& target, const std::string& what,
-                    std::chrono::seconds patience,
-                    const std::function<bool(const json::value&)>& done);
+// Waits until the cluster is Healthy, and tells `out` about stalls. An error names `what`.
+Status AwaitHealthy(Client& db, std::size_t nodes, const std::string& what,
+                    std::chrono::seconds timeout, std::ostream& out);
 
 }  // namespace decree::cli

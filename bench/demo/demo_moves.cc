@@ -37,6 +37,11 @@ void MoveBoard::Erase() {
   for (; drawn_ > 0; --drawn_) out_ << "\x1b[A\x1b[K";
 }
 
+void MoveBoard::Interject(const std::string& lines) {
+  if (!lines.empty()) Erase();
+  out_ << lines << std::flush;
+}
+
 void MoveBoard::Update(const json::value& moves, const std::function<std::string()>& head) {
   Erase();
   std::vector<std::string> active;

@@ -24,6 +24,7 @@ class MoveBoard {
   // `head`: a line about the whole, made once they are counted. Draws on a terminal; elsewhere
   // prints moves as they end, and the head every few seconds.
   void Update(const json::value& moves, const std::function<std::string()>& head);
+  void Interject(const std::string& lines);  // they stay above what is redrawn
 
   std::uint64_t done() const { return done_; }
   std::uint64_t rolled_back() const { return rolled_back_; }

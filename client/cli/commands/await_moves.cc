@@ -7,6 +7,7 @@
 
 #include "client/cli/commands/admin_poll.h"
 #include "client/cli/commands/move_progress.h"
+#include "client/cli/commands/stall_reporter.h"
 #include "client/cli/interrupt.h"
 
 namespace decree::cli {
@@ -36,6 +37,10 @@ class MoveProgressPrinter {
       out_ << (json_ ? JsonText(figures) : label_ + ' ' + progress_.Line()) << std::endl;
     }
   }
+  void Interject(std::ostream& to, const std::string& lines) {
+    if (!lines.empty()) EndLine();
+    to << lines << std::flush;
+  }
   void EndLine() {
     if (std::exchange(line_open_, false)) out_ << std::endl;
   }
@@ -54,6 +59,7 @@ class MoveProgressPrinter {
 Status PollDrain(Context& context, const std::string& id, std::optional<std::uint32_t> disk,
                  const std::string& name) {
   MoveProgressPrinter printer(context.err, context.err_is_terminal, false, "drain");
+  StallReporter stalls(context.db(), id);
   for (;;) {
     const auto began = PollClock::now();
     const auto moves = PollAdmin(context, kActiveMovesTarget);
@@ -71,6 +77,7 @@ Status PollDrain(Context& context, const std::string& id, std::optional<std::uin
     const RemainingMoves remaining = RemainingOnNode(*moves, *node, part);
     printer.Show(remaining);
     if (remaining.moves == 0) return {};
+    printer.Interject(context.err, stalls.Observe(remaining.moves));
     PauseAfterPoll(began);
   }
 }
@@ -89,13 +96,16 @@ Status PollMaintenance(Context& context, const std::string& id) {
   const auto is_maintained = [&id](const json::value& node) {
     return Field(node, "id") == id && Number(node, "maintained_until") > 0;
   };
+  StallReporter stalls(context.db(), id);
   for (;;) {
     const auto began = PollClock::now();
     const auto shards = PollAdmin(context, "/v1/admin/shards");
     if (!shards) return shards.error();
     const auto placement = PollAdmin(context, "/v1/admin/shards/placement");
     if (!placement) return placement.error();
-    if (!depends(*placement) && std::ranges::none_of(List(*shards, "shards"), depends)) return {};
+    const auto left = std::ranges::count_if(List(*shards, "shards"), depends);
+    if (left == 0 && !depends(*placement)) return {};
+    context.err << stalls.Observe(static_cast<double>(left)) << std::flush;
     const auto nodes = PollAdmin(context, "/v1/admin/nodes");
     if (!nodes) return nodes.error();
     if (std::ranges::none_of(List(*nodes, "nodes"), is_maintained)) {
@@ -109,6 +119,7 @@ Status PollMaintenance(Context& context, const std::string& id) {
 Status PollRebalance(Context& context) {
   MoveProgressPrinter printer(context.out, context.out_is_terminal, context.json_wanted(),
                               "rebalance");
+  StallReporter stalls(context.db());
   bool may_plan = true;
   bool noted = false;
   bool was_idle = false;
@@ -125,7 +136,10 @@ Status PollRebalance(Context& context) {
                   << Printable(plan.error().detail()) << '\n';
     }
     const RemainingMoves remaining = RemainingInCluster(*moves, plan ? *plan : json::value());
-    if (remaining.moves > 0) printer.Show(remaining);
+    if (remaining.moves > 0) {
+      printer.Show(remaining);
+      printer.Interject(context.err, stalls.Observe(remaining.moves));
+    }
     // A move that starts between the two requests is in neither answer, so one idle poll is not
     // enough.
     const auto is_coming = [](const json::value& split) {

@@ -5,6 +5,9 @@
 #include <iostream>
 #include <thread>
 
+#include "bench/demo/demo_cluster.h"
+#include "client/cli/commands/admin_poll.h"
+#include "client/cli/commands/stall_reporter.h"
 #include "client/cli/context.h"
 #include "client/cli/interrupt.h"
 #include "client/cli/temp_dir.h"
@@ -73,6 +76,19 @@ void RaiseOpenFileLimit() {
   [[maybe_unused]] const int best_effort = ::setrlimit(RLIMIT_NOFILE, &limit);
 }
 
+// The cluster serves before its shards are replicated, so the user would not notice a failure.
+void ReportStalledReplication(Context& context, const Nodes& nodes) {
+  Client db = nodes.front()->client();
+  StallReporter stalls(db);
+  while (!Interrupted()) {
+    const auto began = PollClock::now();
+    const Result<json::value> cluster = GetJson(db, "/v1/admin/cluster");
+    if (cluster && Healthy(*cluster, nodes.size())) return;
+    context.err << stalls.Observe(cluster ? Number(*cluster, "shards_healthy") : 0) << std::flush;
+    PauseAfterPoll(began);
+  }
+}
+
 int Dev(Context& context, const DevArgs& args) {
   const InterruptGuard guard;
   auto temporary = TempDir::Make("decree-dev");
@@ -85,7 +101,10 @@ int Dev(Context& context, const DevArgs& args) {
     if (!node) return context.Fail(node.error());
     nodes.push_back(std::move(*node));
   }
-  if (!Interrupted()) Describe(context, nodes, data);
+  if (!Interrupted()) {
+    Describe(context, nodes, data);
+    ReportStalledReplication(context, nodes);
+  }
   while (!Interrupted()) std::this_thread::sleep_for(std::chrono::milliseconds(100));
   if (!context.json_wanted()) context.out << "\nstopping" << std::endl;
   while (!nodes.empty()) {
