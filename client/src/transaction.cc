@@ -1,6 +1,7 @@
 #include "decree/transaction.h"
 
 #include <algorithm>
+#include <exception>
 #include <random>
 #include <thread>
 #include <utility>
@@ -231,14 +232,26 @@ WriteBatch Transaction::ToBatch() const {
   return batch;
 }
 
-// An error of the function is validated like a commit (T12), because reads of different moments
-// may have caused it.
+// An error or exception of the function is validated like a commit (T12), because reads of
+// different moments may have caused it.
 std::optional<Status> Transaction::RunOnce(const Function& function) {
-  Status returned = function(*this);
+  Status returned;
+  std::exception_ptr thrown;
+  try {
+    returned = function(*this);
+  } catch (...) {
+    thrown = std::current_exception();
+    // The cancellation of a thread cannot be stored, and a failed read cannot be validated.
+    if (!thrown || !read_status_) throw;
+  }
   if (!read_status_) return read_status_;
-  if (!returned) writes_.clear();
+  if (thrown || !returned) writes_.clear();
+  const auto pass_on = [&] {
+    if (thrown) std::rethrow_exception(thrown);
+    return returned;
+  };
   const WriteBatch batch = ToBatch();
-  if (batch.empty()) return returned;
+  if (batch.empty()) return pass_on();
   if (batch.size() > kMaxBatchOps) {
     return Status(Error(Errc::kInvalidArgument,
                         "the transaction reads or writes " + std::to_string(batch.size()) +
@@ -247,7 +260,7 @@ std::optional<Status> Transaction::RunOnce(const Function& function) {
                             ", so divide it into several transactions"));
   }
   const auto committed = client_.Batch(batch, {.timeout = TimeLeft(), .retry = retry_});
-  if (committed) return returned;
+  if (committed) return pass_on();
   if (committed.error() == Errc::kPreconditionFailed) return std::nullopt;
   return Status(FailedTo("commit", committed.error(), RanOutOfTime(committed.error())));
 }

@@ -363,6 +363,17 @@ TEST_F(CApiTest, ATransactionReadsRangesAndItsOwnWrites) {
   EXPECT_NE(expires_at_ms_, 0);
 }
 
+TEST_F(CApiTest, ATransactionRunsAgainIfTheReadsBehindItsErrorHaveChanged) {
+  const auto function = [](decree_transaction_t* txn, void* db) -> int {
+    std::uint64_t keys = 0;
+    decree_transaction_count(txn, nullptr, &keys);
+    if (keys > 0) return DECREE_OK;
+    decree_put(static_cast<decree_t*>(db), "k", 1, "v", 1, nullptr, nullptr, nullptr);
+    return DECREE_NOT_FOUND;
+  };
+  EXPECT_EQ(decree_transact(db_, function, db_, kCTimeoutMs, Out()), DECREE_OK) << Message();
+}
+
 TEST_F(CApiTest, AnIgnoredErrorFailsTheTransaction) {
   const auto function = [](decree_transaction_t* txn, void*) -> int {
     decree_transaction_put(txn, "a", 1, "1", 1, 0);

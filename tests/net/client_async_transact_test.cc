@@ -101,5 +101,27 @@ TEST_P(ClientAsyncTransactTest, ErrorsNameTheTransactionAndTheOption) {
   EXPECT_TRUE(late.ends_with("raise TransactOptions::timeout")) << late;
 }
 
+TEST_P(ClientAsyncTransactTest, BothFormsRunAgainIfTheReadsBehindAnExceptionHaveChanged) {
+  for (const bool async : {false, true}) {
+    ASSERT_TRUE(db().Batch(WriteBatch().Put("pointer", "a").Put("a", "1")));
+    int runs = 0;
+    const auto follow = [&](Transaction& txn) {
+      const std::string target = txn.Get("pointer").value().value;
+      if (++runs == 1) db().Batch(WriteBatch().Put("pointer", "b").Put("b", "1").Del("a")).value();
+      txn.Put("copy", txn.Get(target).value().value);
+      return Status();
+    };
+    EXPECT_TRUE(async ? Start(follow).get() : db().Transact(follow, {.timeout = 10min}));
+    EXPECT_EQ(runs, 2);
+  }
+  const auto reads_absent = [](Transaction& txn) {
+    txn.Del("copy");
+    txn.Get("a").value();
+    return Status();
+  };
+  EXPECT_THROW((void)db().Transact(reads_absent, {.timeout = 10min}), std::exception);
+  EXPECT_EQ(Read("copy"), "1");
+}
+
 }  // namespace
 }  // namespace decree

@@ -272,9 +272,9 @@ class Client {
   Result<std::vector<OpResult>> Execute(const WriteBatch& batch, BatchOptions options = {}) const;
   // Runs the function on this thread, and commits its writes if nothing that it read has changed;
   // otherwise runs it again (decree/transaction.h). If the function returns an error, nothing is
-  // written, and that error is returned once its reads are validated. An exception passes through
-  // and writes nothing. kConflict: every run until the timeout met a change. kOutcomeUnknown: the
-  // last run may have committed.
+  // written, and that error is returned once its reads are validated. An exception is validated
+  // likewise, and then thrown again. kConflict: every run until the timeout met a change.
+  // kOutcomeUnknown: the last run may have committed.
   Status Transact(const Transaction::Function& function, TransactOptions options = {}) const;
 
   // Many keys, also thousands: grouped by shard, and the shards asked in parallel. Each key has the
