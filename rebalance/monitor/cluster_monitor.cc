@@ -339,7 +339,10 @@ void ClusterMonitor::AddLoads(ClusterView& view, Instant now) const {
       bytes = std::max(bytes, replica.bytes);
       load.answer_bytes = std::max(load.answer_bytes, replica.storage.answer_bytes);
       if (alive) load.ops_per_s += replica.ops_per_s;
-      if (alive && replica.vitals) load.local_reads_per_s += replica.vitals->local_reads_per_s;
+      if (alive && replica.vitals) {
+        load.local_reads_per_s += replica.vitals->local_reads_per_s;
+        load.direct_reads_per_s += replica.vitals->direct_reads_per_s;
+      }
       if (alive && replica.split.hot_tag) hot_ops[replica.key.shard] += replica.ops_per_s;
       if (!alive || !replica.leader || replica.epoch < led[replica.key.shard]) continue;
       led[replica.key.shard] = replica.epoch;

@@ -21,7 +21,7 @@ struct ShardLoad {
   std::uint64_t bytes = 0;  // of keys and values
   double ops_per_s = 0;
   NodeId leader;
-  std::optional<double> lasting_ops_per_s;  // over the last half minute; none: as now
+  std::optional<double> lasting_ops_per_s;  // worker_ops_per_s over the last half minute
   bool sweeping = false;           // `bytes` may include keys that a split gave to another shard
   bool hot_tag = false;            // most of its requests are for keys with one hash
   Depth uncompacted_splits = 0;    // of how many splits some replica still stores the other half
@@ -35,7 +35,9 @@ struct ShardLoad {
   double steady_writes_per_s = 0;
   double local_reads_per_s = 0;  // the part of ops_per_s that does not move with the leader
   std::optional<double> steady_led_per_s;  // the other part
+  double direct_reads_per_s = 0;  // the part of ops_per_s that runs on its callers' threads
 
+  double worker_ops_per_s() const { return ops_per_s - direct_reads_per_s; }
   std::uint64_t space() const { return disk_bytes.value_or(bytes); }  // that a new replica needs
 };
 

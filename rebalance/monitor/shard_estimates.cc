@@ -93,7 +93,7 @@ void ShardEstimates::Remember(const ClusterView& view, Duration elapsed, Instant
   for (const auto& [id, load] : view.loads) {
     Shard& shard = shards_[id];
     shard.writes.Add(load.writes_per_s, elapsed, now, kNegligibleOps);
-    shard.ops.Add(load.ops_per_s, elapsed, now, kNegligibleOps);
+    shard.ops.Add(load.worker_ops_per_s(), elapsed, now, kNegligibleOps);
     shard.led.Add(load.ops_per_s - load.local_reads_per_s, elapsed, now, kNegligibleOps);
     shard.disk_bytes = load.disk_bytes.value_or(0);
     if (load.compression_known) shard.compression = load.compression;

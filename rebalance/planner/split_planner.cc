@@ -50,13 +50,13 @@ ShardLoad LoadOfShard(const ClusterView& view, ShardId shard) {
 }
 
 double LastingOps(const ShardLoad& load) {
-  return load.steady_ops_per_s.value_or(load.lasting_ops_per_s.value_or(load.ops_per_s));
+  return load.steady_ops_per_s.value_or(load.lasting_ops_per_s.value_or(load.worker_ops_per_s()));
 }
 
 // A rate that only fluctuates around the limit would otherwise exceed it long enough some day.
 bool IsBusierThan(const ShardLoad& load, double limit) {
   constexpr double kFluctuation = 1.1;
-  const double average = load.lasting_ops_per_s.value_or(load.ops_per_s);
+  const double average = load.lasting_ops_per_s.value_or(load.worker_ops_per_s());
   return std::clamp(LastingOps(load), average / kFluctuation, average * kFluctuation) > limit;
 }
 
@@ -87,7 +87,7 @@ bool IsSmallAndIdle(const ClusterView& view) {
   for (const auto& [shard, load] : view.loads) {
     if (shard == kPlacementShard) continue;
     bytes += load.bytes;
-    ops_per_s += load.ops_per_s;
+    ops_per_s += load.worker_ops_per_s();
   }
   return bytes < kMinBytesToSpread && ops_per_s < kMinOpsToSpread;
 }
@@ -227,7 +227,7 @@ std::vector<ShardId> FindSaturatingShards(const ClusterView& view) {
     const auto leader = view.worker_loads.find(load.leader);
     // Below that rate, the leader no longer reports a hot tag.
     if (leader == view.worker_loads.end() || LastingOps(load) <= share ||
-        load.ops_per_s < kMinOpsToSpread)
+        load.worker_ops_per_s() < kMinOpsToSpread)
       continue;
     const std::vector<double>& loads = leader->second;
     if (CouldRelieve(least_load, loads[WorkerIndexOf(shard.id, loads.size())]))

@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 
 #include "rebalance/monitor/quorum.h"
+#include "rebalance/planner/split_planner.h"
 #include "tests/rebalance/placement_fixture.h"
 
 namespace decree::rebalance {
@@ -94,6 +95,24 @@ TEST_F(ClusterMonitorTest, AFollowersReadsAreNotTheLeadersAndMayRevealAHotKey) {
   const ShardLoad load = Run(5s).loads.at({0});
   EXPECT_EQ(load.steady_led_per_s, 500);
   EXPECT_TRUE(load.hot_tag);
+}
+
+TEST_F(ClusterMonitorTest, DirectReadsAreNoCauseForASplit) {
+  state_.Apply(Slot{2}, 1, {NodeId{1}, ChangeLevel3Settings{.split = {{true}}}});
+  state_.Apply(Slot{3}, 1, {NodeId{1}, JoinAtLevel{{MakeNode(4)}, kFormatLevel5}});
+  reports_[4].node = *state_.Node({4});
+  const auto causes = [this] {
+    ClusterView view = Run(120s);
+    view.workers = 4;
+    SplitPlanner planner;
+    planner.Observe(view);
+    return planner.waits().size();
+  };
+  Replica(1).leader = true;
+  Replica(1).ops_per_s = Replica(1).vitals->direct_reads_per_s = 20'000;
+  EXPECT_EQ(causes(), 0U);
+  Replica(1).vitals->direct_reads_per_s = 0;
+  EXPECT_EQ(causes(), 2U) << "its load, and the fourth disk";
 }
 
 TEST_F(ClusterMonitorTest, DirectReadsDoNotMakeANodeLookFast) {
