@@ -1,7 +1,9 @@
 """The placement manager on real disks that fill, compress, slow down or are retired."""
+import base64
 import json
 import os
 import random
+import re
 import shutil
 
 from harness import expect, wait_until
@@ -113,6 +115,26 @@ def test_overwrites_do_not_fill_a_disk_that_is_half_empty(cluster):
     with small_disks(cluster, "250m"):
         node = cluster.first(4)
         _store(node, [*range(260)] * 3 + random.Random(1).choices(range(260), k=400), 500_000)
+
+
+def test_a_hot_key_does_not_rewrite_its_shard_on_a_fuller_disk(cluster):
+    def compacted():
+        page = node.call("GET", "/metrics").body.decode()
+        return float(re.search(r"(?m)^decree_disk_compacted_bytes_total\S* (\S+)", page)[1])
+
+    with small_disks(cluster, "250m"):
+        node = cluster.first(16)
+        for batch in range(100):
+            ops = [{"op": "put", "key": f"{{{batch}}}{i}",
+                    "value_b64": base64.b64encode(os.urandom(2000)).decode()} for i in range(500)]
+            answer = node.call("POST", "/v1/batch?timeout=60s", json.dumps({"ops": ops}), None, 70)
+            expect(answer.status == 200, answer)
+        _cli(cluster, "compact")
+        fill_to(node, 0.85)
+        before = compacted()
+        _store(node, ["hot"] * 4000, 2000)
+        factor = (compacted() - before) / (4000 * 2000)
+        expect(factor < 1.5, f"compactions wrote {factor:.1f} bytes for each byte put")
 
 
 def test_the_first_disk_of_a_node_is_drained_and_removed(cluster):

@@ -90,5 +90,18 @@ TEST_F(CompactionTriggerTest, ASteadyStreamOfDeletesNeedsMoreGarbage) {
   EXPECT_EQ(CompactionsAfter(0s), 3U);
 }
 
+TEST(FileGrowthTest, CountsFromTheSmallestSizeAndNoticesAFutileCompaction) {
+  FileGrowth growth;
+  for (const std::uint64_t bytes : {1000, 900, 1100}) growth.Observe(bytes);
+  EXPECT_EQ(growth.bytes(), 200U);
+  growth.OnCompactionStarted(200);
+  EXPECT_EQ(growth.bytes(), 0U);
+  for (const std::uint64_t bytes : {1090, 1300}) growth.Observe(bytes);
+  EXPECT_EQ(growth.futile_compactions(), 1U);
+  growth.OnCompactionStarted(200);
+  for (const std::uint64_t bytes : {1600, 1540, 1480}) growth.Observe(bytes);
+  EXPECT_EQ(growth.futile_compactions(), 0U);
+}
+
 }  // namespace
 }  // namespace decree::node

@@ -1,6 +1,7 @@
 #include "server/node/replica/storage/compaction_trigger.h"
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <utility>
 
@@ -25,6 +26,7 @@ void CompactionTrigger::OnApplied(const store::Removals& total, Instant now) {
   const store::Removals before = std::exchange(total_, total);
   if (total.overwritten_bytes != before.overwritten_bytes) {
     overwrites_idle_at_ = now + kOverwritesIdleAfter;
+    if (total.overwritten_bytes >= next_sample_at_bytes_) SampleFiles();
     if (GarbageThreatensSpace()) overwrites_idle_at_ = now;
   }
   if (total.keys == before.keys) return;
@@ -33,14 +35,27 @@ void CompactionTrigger::OnApplied(const store::Removals& total, Instant now) {
   next_check_ = std::min(next_check_, now + interval);
 }
 
+void CompactionTrigger::SampleFiles() {
+  next_sample_at_bytes_ = total_.overwritten_bytes + kMinGarbageBytes;
+  const std::uint64_t all = engine_.ApproximateBytes();
+  growth_.Observe(all - std::min(all, engine_.UnflushedBytes()));
+}
+
+std::uint64_t CompactionTrigger::OverwrittenOnDisk() const {
+  return std::min(total_.overwritten_bytes - compacted_.overwritten_bytes, growth_.bytes());
+}
+
 // Left to RocksDB, garbage can grow as large as the live data.
 bool CompactionTrigger::GarbageThreatensSpace() const {
-  constexpr double kMinShare = 1.0 / 16;  // bounds the write amplification
-  const std::uint64_t garbage = total_.overwritten_bytes - compacted_.overwritten_bytes;
+  // These bound the write amplification. Compactions are futile if the growth is due to new keys.
+  constexpr std::array kMinShares = {1.0 / 16, 1.0 / 8, 1.0 / 4};
+  const double min_share =
+      kMinShares.at(std::min<std::size_t>(growth_.futile_compactions(), kMinShares.size() - 1));
+  const std::uint64_t garbage = OverwrittenOnDisk();
   const std::optional<double> limit =
       garbage < kMinGarbageBytes ? std::nullopt : engine_.GarbageLimit();
   return limit && static_cast<double>(garbage) >=
-                      std::max(*limit, kMinShare) * static_cast<double>(engine_.ApproximateBytes());
+                      std::max(*limit, min_share) * static_cast<double>(engine_.ApproximateBytes());
 }
 
 // A compaction rewrites the whole replica. Under a steady stream of removals it therefore needs
@@ -70,6 +85,7 @@ void CompactionTrigger::CompactIfDue(Instant now) {
 }
 
 void CompactionTrigger::Compact(Instant now) {
+  growth_.OnCompactionStarted(OverwrittenOnDisk());
   before_attempt_ = std::exchange(compacted_, total_);
   if (!engine_.DiskFull()) return engine_.Compact(nullptr);
   attempt_ = std::make_shared<std::atomic<Outcome>>(Outcome::kRunning);

@@ -10,6 +10,7 @@
 #include "kv/base/time.h"
 #include "kv/engine/engine.h"
 #include "kv/state/state_machine.h"
+#include "server/node/replica/storage/file_growth.h"
 
 namespace decree::node {
 
@@ -25,6 +26,8 @@ class CompactionTrigger {
  private:
   enum class Outcome : std::uint8_t { kRunning, kDone, kFailed };
 
+  void SampleFiles();
+  std::uint64_t OverwrittenOnDisk() const;
   bool GarbageThreatensSpace() const;
   bool AwaitsAttempt(Instant now);
   void Compact(Instant now);
@@ -35,6 +38,8 @@ class CompactionTrigger {
   Instant idle_at_ = kNever;     // when removals count as having stopped
   Instant next_check_ = kNever;  // if they do not stop
   Instant overwrites_idle_at_ = kNever;
+  FileGrowth growth_;
+  std::uint64_t next_sample_at_bytes_ = 0;  // of overwritten values
   // A compaction on a full disk, which is repeated until it has found the space.
   std::shared_ptr<std::atomic<Outcome>> attempt_;
   store::Removals before_attempt_;  // compacted_
