@@ -1134,7 +1134,7 @@ components:
         key_b64: {type: [string, 'null'], description: Base64; replaces `key` if the key is not valid UTF-8}
         value: {type: [string, 'null']}
         value_b64: {type: [string, 'null'], description: Base64; replaces `value` if the value is not valid UTF-8}
-        if_version: {type: [string, integer, 'null'], description: 'Require this version. 0 requires that the key does not exist, but null is no condition'}
+        if_version: {type: [string, integer, 'null'], description: 'Require this version, which may be quoted as in an ETag. 0 requires that the key does not exist, but null is no condition'}
         if_absent: {type: [boolean, 'null'], description: Require that the key does not exist; not allowed with delete or touch}
         ttl: {type: [string, 'null'], description: 'Time to live such as 30s, 1h30m or 7d; at most 36500d. For a touch, `never` removes the expiry. For a put, `keep` keeps the expiry, which is otherwise replaced or removed'}
         delta: {type: [integer, string, 'null'], description: 'What an add adds: a signed 64-bit integer, or the same as a decimal string'}

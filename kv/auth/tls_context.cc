@@ -40,6 +40,15 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::Load(const TlsFiles& files
   if (files.cert.empty() != files.key.empty()) {
     return Error(Errc::kInvalidArgument, "a TLS certificate and its key must be given together");
   }
+  return LoadGiven(files);
+}
+
+Status TlsContext::CheckFiles(const TlsFiles& files) {
+  const auto loaded = LoadGiven(files);
+  return loaded ? Status() : loaded.error();
+}
+
+Result<std::shared_ptr<const TlsContext>> TlsContext::LoadGiven(const TlsFiles& files) {
   // An exit handler of the program may still connect, so OpenSSL must not clean up before it. This
   // has no effect if the program has initialized OpenSSL.
   OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
@@ -59,9 +68,11 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::Load(const TlsFiles& files
     if (SSL_CTX_use_certificate_chain_file(context, files.cert.c_str()) != 1) {
       return Wrong("the certificate", files.cert);
     }
+  }
+  if (!files.key.empty()) {
     // A key of another algorithm is taken without a look at the certificate.
     if (SSL_CTX_use_PrivateKey_file(context, files.key.c_str(), SSL_FILETYPE_PEM) != 1 ||
-        SSL_CTX_check_private_key(context) != 1) {
+        (!files.cert.empty() && SSL_CTX_check_private_key(context) != 1)) {
       return Wrong("the private key", files.key);
     }
   }

@@ -27,6 +27,8 @@ class TlsContext {
  public:
   // kInvalidArgument names the file and what is wrong with it.
   static Result<std::shared_ptr<const TlsContext>> Load(const TlsFiles& files);
+  // Fails as Load does, but also takes a certificate or a key alone.
+  static Status CheckFiles(const TlsFiles& files);
   ~TlsContext();
   TlsContext(const TlsContext&) = delete;
   TlsContext& operator=(const TlsContext&) = delete;
@@ -44,6 +46,7 @@ class TlsContext {
 
  private:
   explicit TlsContext(ssl_ctx_st* context) : context_(context) {}
+  static Result<std::shared_ptr<const TlsContext>> LoadGiven(const TlsFiles& files);
   ssl_st* NewSession() const;
 
   ssl_ctx_st* const context_;

@@ -69,11 +69,16 @@ Status WriteInPieces(File& file, std::uint64_t offset, std::string_view bytes, b
   return {};
 }
 
-Result<std::string> ReadWholeFile(Files& files, const std::string& path) {
+Result<std::string> ReadWholeFile(Files& files, const std::string& path, std::uint64_t max_bytes) {
   const auto file = files.Open(path, File::Mode::kRead);
   if (!file) return file.error();
   const Result<std::uint64_t> size = (*file)->Size();
   if (!size) return size.error();
+  if (*size > max_bytes) {
+    return Error(Errc::kCorruption, path + " has " + std::to_string(*size) +
+                                        " bytes, above the limit of " + std::to_string(max_bytes) +
+                                        "; it is damaged, or not a file of Decree");
+  }
   return (*file)->ReadAt(0, static_cast<std::size_t>(*size));
 }
 

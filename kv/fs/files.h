@@ -108,6 +108,8 @@ inline constexpr std::size_t kWritePieceBytes = std::size_t{128} << 10;
 // Sets `sync_failed`, if given, when the error is that of WriteOutAwaited.
 Status WriteInPieces(File& file, std::uint64_t offset, std::string_view bytes,
                      bool* sync_failed = nullptr);
-Result<std::string> ReadWholeFile(Files& files, const std::string& path);
+// kCorruption: the file is larger than `max_bytes`. The default is far above any file of metadata.
+Result<std::string> ReadWholeFile(Files& files, const std::string& path,
+                                  std::uint64_t max_bytes = std::uint64_t{256} << 20);
 
 }  // namespace decree::store

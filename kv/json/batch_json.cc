@@ -68,7 +68,7 @@ Status SetBytes(std::string_view name, const json::value& value,
 // As versions are printed, in JSON and elsewhere.
 Status SetVersion(const json::value& value, Draft* draft) {
   const std::string number =
-      value.is_string() ? std::string(TextOf(value)) : json::serialize(value);
+      value.is_string() ? VersionInEtag(TextOf(value)) : json::serialize(value);
   Version version;
   const char* end = number.data() + number.size();
   const auto [at, bad] = std::from_chars(number.data(), end, version.value);

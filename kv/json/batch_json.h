@@ -20,4 +20,10 @@ Result<BatchOp> ParseBatchOp(const boost::json::value& value, std::size_t index,
 
 std::string JsonTypeName(const boost::json::value& value);  // such as "a string"
 
+// Removes the quotes of an ETag. Any other text is returned as it is.
+inline std::string VersionInEtag(std::string_view text) {
+  const bool quoted = text.size() > 2 && text.starts_with('"') && text.ends_with('"');
+  return std::string(quoted ? text.substr(1, text.size() - 2) : text);
+}
+
 }  // namespace decree

@@ -61,7 +61,7 @@ Error LogSegments::DamagedHeader(std::uint64_t sequence) const {
 }
 
 Result<SegmentBytes> LogSegments::Read(std::uint64_t sequence) const {
-  Result<std::string> bytes = ReadWholeFile(*files_, Path(sequence));
+  Result<std::string> bytes = ReadWholeFile(*files_, Path(sequence), UINT64_MAX);
   if (!bytes) return bytes.error();
   const std::uint64_t format = FormatOfSegment(*bytes).value_or(kLogFormat);
   if (format != kLogFormat) return UnknownFormat(Path(sequence), format, kLogFormat);

@@ -52,7 +52,7 @@ Result<std::unique_ptr<store::RowView>> OpenRows(const std::string& shard_direct
   const Result<bool> has_undo = files->Exists(path);
   if (!has_undo) return has_undo.error();
   if (!*has_undo) return *std::move(rows);
-  const Result<std::string> undo = store::ReadWholeFile(*files, path);
+  const Result<std::string> undo = store::ReadWholeFile(*files, path, UINT64_MAX);
   if (!undo) return undo.error();
   return store::Undo(*std::move(rows), *undo);
 }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "kv/base/c_locale.h"
+#include "server/daemon/check_files.h"
 #include "server/daemon/config_file.h"
 #include "server/daemon/daemon_log.h"
 #include "server/daemon/memory_limit.h"
@@ -109,7 +110,7 @@ void AddFlags(CLI::App& app, Flags& flags, std::map<std::string, bool>& switches
   app.add_flag("--print-config", flags.print_config,
                "Print each setting and its source, then exit.");
   app.add_flag("--check-config", flags.check_config,
-               "Check the settings, then exit: 0 if valid, else 2.");
+               "Check the settings and their files, then exit: 0 if valid, else 2.");
   AddRecoveryFlags(app, flags);
   app.set_version_flag("--version", "decreed " DECREE_VERSION);
 }
@@ -332,6 +333,8 @@ ConfigOutcome LoadSettings(Flags flags, const Environment& environment) {
   config->warnings = std::move(file->warnings);
   WarnAboutValues(settings, config->warnings);
   if (flags.check_config) {
+    const Status files = CheckNamedFiles(config->server, config->warnings);
+    if (!files) return Usage(files.error().detail());
     // As comments, so that the output of --print-config remains TOML.
     const std::string mark = flags.print_config ? "# " : "";
     std::string report = flags.print_config ? PrintSettings(settings) : "";

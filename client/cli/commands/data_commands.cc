@@ -8,6 +8,7 @@
 #include "client/cli/context.h"
 #include "client/cli/input/input_file.h"
 #include "kv/api/limits.h"
+#include "kv/json/batch_json.h"
 
 namespace decree::cli {
 namespace {
@@ -332,6 +333,7 @@ void AddPut(CLI::App& app, Context& context) {
       ->type_name("DURATION");
   auto* version =
       put->add_option("--if-version", args->if_version, "Write only if the key has this version.")
+          ->transform(VersionInEtag)
           ->check(WholeNumber());
   put->add_flag("--if-absent", args->if_absent, "Write only if the key does not exist.")
       ->excludes(version);
@@ -350,6 +352,7 @@ void AddDel(CLI::App& app, Context& context) {
   del->add_flag("--hex", args->key.hex, "Read KEY or PREFIX as hex digits.");
   auto* version =
       del->add_option("--if-version", args->if_version, "Delete only if the key has this version.")
+          ->transform(VersionInEtag)
           ->check(WholeNumber());
   auto* prefix = del->add_option("--prefix", args->key.key,
                                  "Delete all keys with this prefix and print their number. This is "
@@ -379,6 +382,7 @@ void AddCounterCommand(CLI::App& app, Context& context) {
       ->type_name("DURATION");
   auto* version =
       add->add_option("--if-version", args->if_version, "Add only if the key has this version.")
+          ->transform(VersionInEtag)
           ->check(WholeNumber());
   add->add_flag("--if-absent", args->if_absent, "Add only if the key does not exist.")
       ->excludes(version);
@@ -397,6 +401,7 @@ void AddTouchCommand(CLI::App& app, Context& context) {
       ->type_name("DURATION")
       ->required();
   touch->add_option("--if-version", args->if_version, "Touch only if the key has this version.")
+      ->transform(VersionInEtag)
       ->check(WholeNumber());
   touch->callback(
       [&context, args] { context.run = [args](Context& c) { return TouchKey(c, *args); }; });

@@ -176,7 +176,11 @@ void Link::OnClosed(const std::string& /*reason*/) {
   if (!code) return OnForeignBytes();
   // A crowded node hangs up on whoever asks nothing. That is no failure: the next call connects.
   if (open() && pending_.empty()) return HangUp();
-  Fail(Errc::kUnavailable, "the connection to " + address_ + " ended: " + code.message());
+  // A node with TLS closes a plain connection without a greeting.
+  const bool may_need_tls = !open() && !shared_->keys.tls;
+  Fail(Errc::kUnavailable,
+       "the connection to " + address_ + " ended: " + code.message() +
+           (may_need_tls ? "; if the node uses TLS, set --tls-ca (tls-ca in a URI)" : ""));
 }
 
 void Link::OnForeignBytes() {

@@ -1,0 +1,37 @@
+#include "server/daemon/check_files.h"
+
+#include <unistd.h>
+
+#include <cerrno>
+#include <filesystem>
+#include <system_error>
+
+#include "server/net/auth/guard.h"
+
+namespace decree {
+
+Status CheckNamedFiles(const net::ServerOptions& options, std::vector<std::string>& warnings) {
+  for (const std::string& directory : options.dirs) {
+    std::error_code absent;
+    if (std::filesystem::is_regular_file(directory, absent)) {
+      return Error(Errc::kInvalidArgument, "data '" + directory + "' is a file, not a directory");
+    }
+  }
+  const auto if_readable = [&warnings](const std::string& setting, const std::string& path) {
+    if (path.empty() || ::access(path.c_str(), R_OK) == 0) return path;
+    const std::string cause = std::generic_category().message(errno);
+    warnings.push_back("cannot check " + setting + " '" + path + "': " + cause +
+                       "; the node will not start without it");
+    return std::string();
+  };
+  const TlsFiles tls{if_readable("tls-cert", options.tls.cert),
+                     if_readable("tls-key", options.tls.key),
+                     if_readable("tls-ca", options.tls.ca)};
+  if (tls.any()) {
+    if (Status valid = TlsContext::CheckFiles(tls); !valid) return valid;
+  }
+  const auto guard = net::Guard::Open({}, if_readable("auth-file", options.auth_file), nullptr);
+  return guard ? Status() : guard.error();
+}
+
+}  // namespace decree
