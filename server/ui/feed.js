@@ -63,8 +63,16 @@ function checkIdentity() {
   identity = now;
 }
 
+// Without a quorum, the node's own connections are all that is known about the other nodes.
+async function findUnreachable() {
+  const metrics = await QUESTIONS.metrics().catch(() => null);
+  if (facts.trouble) facts.unreachable = metrics?.unreachable ?? [];
+}
+
 function endRound(trouble) {
   facts.trouble = trouble;
+  if (trouble && !trouble.lost && ![401, 403].includes(trouble.status)) findUnreachable();
+  else facts.unreachable = [];
   if (trouble) return;
   facts.asOf = Date.now();
   checkIdentity();

@@ -42,6 +42,12 @@ function otherNodes(facts) {
   return links.length ? [' Other nodes:', ...links] : [];
 }
 
+function unreachableNodes({nodes, unreachable = []}) {
+  const isRemoved = (id) => nodes?.some((node) => node.id === id && node.state === 'removed');
+  const names = unreachable.filter((id) => !isRemoved(id)).map((id) => `node ${id}`);
+  return names.length ? ` Unreachable from here: ${names.join(', ')}.` : '';
+}
+
 function denialOf(trouble) {
   if (trouble?.status === 401) return 'anonymous';
   return trouble?.status === 403 && trouble.detail.includes('prefix') ? 'limited' : null;
@@ -59,13 +65,13 @@ function showTrouble(facts) {
   mark(find('#pulse'), 'data-state', state);
   mark(find('#main'), 'data-state', denial ?? (trouble ? 'old' : null));
   show(find('#limited'), denial === 'limited' && view !== 'keys');
-  const told = `${state} ${trouble?.detail ?? ''}`;
+  const told = `${state} ${trouble?.detail ?? ''}${unreachableNodes(facts)}`;
   if (line.dataset.told === told) return;
   line.dataset.told = told;
   show(line, Boolean(trouble) && !denial);
   if (line.hidden) return line.replaceChildren();
   const what = trouble.lost ? `${capitalized(asked)} is not responding.` :
-    `Cluster status is unavailable: ${trouble.detail}.`;
+    `Cluster status is unavailable: ${trouble.detail}.${unreachableNodes(facts)}`;
   const since = asOf ? ` Showing data from ${moment(asOf)}.` : '';
   line.replaceChildren(`${what}${since} Retrying.`, ...(trouble.lost ? otherNodes(facts) : []));
 }

@@ -9,9 +9,9 @@ const PLAIN = new Map([['decree_uptime_seconds', 'uptime'], ['process_cpu_second
 const label = (labels, name) => new RegExp(`${name}="([^"]*)"`).exec(labels)?.[1];
 
 // {node, version, uptime, cpu, memory, requests: {read, write}, read, write}; read and write are
-// histograms: [{bound, count}], the counts cumulative
+// histograms: [{bound, count}], the counts cumulative. `unreachable` lists the IDs of peers.
 export function parseMetrics(text) {
-  const metrics = {read: [], write: [], requests: {}};
+  const metrics = {read: [], write: [], requests: {}, unreachable: []};
   for (const [, name, labels, value] of text.matchAll(SAMPLE)) {
     if (name === 'decree_build_info') {
       metrics.node = Number(label(labels, 'node'));
@@ -21,6 +21,8 @@ export function parseMetrics(text) {
       metrics[label(labels, 'op')].push({bound, count: Number(value)});
     } else if (name === 'decree_requests_total') {
       metrics.requests[label(labels, 'op')] = Number(value);
+    } else if (name === 'decree_peer_up' && value === '0') {
+      metrics.unreachable.push(Number(label(labels, 'peer')));
     } else if (PLAIN.has(name)) {
       metrics[PLAIN.get(name)] = Number(value);
     }

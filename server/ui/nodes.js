@@ -113,8 +113,10 @@ function update(row, {node, disks, isLinked}) {
 export function showNodes(facts) {
   const disks = disksOf(facts);
   const direct = isDirect(facts);
+  const fellSilent = (node) => answers(node) && facts.unreachable?.includes(node.id);
   const rows = facts.nodes.filter((node) => node.state !== 'removed').map((node) => ({
-    node, disks: disks.filter((disk) => disk.node === node),
+    node: fellSilent(node) ? {...node, state: 'suspect'} : node,
+    disks: disks.filter((disk) => disk.node === node),
     isLinked: direct && node.id !== facts.metrics.node && Boolean(hostOf(node))}));
   list(find('#nodes tbody'), rows, ({node}) => node.id, ({node}) => create(node), update);
 }

@@ -159,6 +159,10 @@ def check_a_lost_majority(dashboard, cluster):
     for node in cluster.nodes[1:]:
         node.kill()
     dashboard.wait("it has noticed", f"{strip}.includes('Unknown') && !/all /.test({strip})")
+    for node in cluster.nodes[1:]:
+        dashboard.wait_text("#trouble", f"node {node.id}")
+        dashboard.wait(f"node {node.id} is not shown as up", "document.querySelector("
+                       f"'#nodes [data-node=\"{node.id}\"] .state').dataset.state === 'bad'")
     dashboard.photograph("no-majority")
 
 
