@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Installs packages, builds Decree and runs its tests.
 #   scripts/test.sh               unit tests, simulator seeds and real-process tests, in build/
+#   scripts/test.sh -R store      the tests whose names match; builds only what they need
 #   scripts/test.sh -L ci         the slower tests that .ci/run adds; builds every target
 #   scripts/test.sh --compat      upgrades, stored data and programs of the releases
 #   scripts/test.sh --packaging   installation, Debian packages, FetchContent, public headers
@@ -13,19 +14,20 @@
 #   scripts/test.sh --long        --release, --compat, --asan and --tsan, with 20,000 seeds, the
 #                                 model checker's scopes, the packages on a clean Debian, and the
 #                                 static analyzer on the tests
-# Further arguments go to ctest (scripts/test.sh -R store), or after --compat to the test runner.
+# Further arguments go to ctest, or after --compat to the test runner.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 source scripts/lib.sh
 
 declare -A phases=([quick]=4 [compat]=12 [packaging]=3 [sanitizers]=6 [asan-share]=4 [tsan-share]=3
-  [release]=4 [asan]=4 [tsan]=3 [clang]=3 [long]=21)
+  [release]=4 [asan]=4 [tsan]=3 [clang]=3 [long]=21 [selected]=3)
 mode=quick
 case "${1:-}" in
-  -h | --help) sed -n '2,16s/^# \{0,1\}//p' "$0"; exit 0 ;;
+  -h | --help) sed -n '2,17s/^# \{0,1\}//p' "$0"; exit 0 ;;
   --compat | --packaging | --sanitizers | --asan-share | --tsan-share | --release | --asan | \
     --tsan | --clang | --long)
     mode=${1#--}; shift ;;
+  *) [[ ! " $* " =~ \ (-R|--tests-regex)\  ]] || mode=selected ;;
 esac
 
 # step TITLE EXPECTED_TIME COMMAND...
@@ -69,6 +71,20 @@ packages() { step "packages" "2 min the first time" scripts/install-deps.sh "$@"
 # build PRESET DIRECTORY [TARGET...]
 build() { step "$1 build" "5-20 min the first time, on 2 cores" configure_and_build "$@"; }
 
+# build_selected CTEST_ARGUMENT...: builds what these tests need (decree_needs in CMake).
+build_selected() {
+  local test targets=()
+  configure_and_build release build build.ninja >/dev/null
+  for test in $(ctest --test-dir build -N "$@" | sed -nE 's/^ *Test +#[0-9]+: //p'); do
+    if ninja -C build -t query "for_$test" &>/dev/null; then
+      targets+=("for_$test")
+    else
+      targets+=(all)
+    fi
+  done
+  ((${#targets[@]} == 0)) || configure_and_build release build "${targets[@]}"
+}
+
 stage_compat() {
   local release
   for release in "${releases[@]}"; do
@@ -108,15 +124,21 @@ stage_tsan() {
 case $mode in
   quick)
     packages --quick
-    # A test that is asked for by name or label is built and run even if it is slow.
-    if [[ " $* " =~ \ (-[RL]|--tests-regex|--label-regex)\  ]]; then
+    # A test that is asked for by label is built and run even if it is slow.
+    if [[ " $* " =~ \ (-L|--label-regex)\  ]]; then
       build release build
     else
       build release build quick_tests
       set -- -LE '^(ci|packaging|slow)$' "$@"
     fi
     step "40 fresh simulator seeds" "40 s" run_seeds 40 --summary
-    step "tests" "4-8 min" run_tests build 15 "$@"
+    # The tests with real processes mostly wait, so they get a job of their own.
+    step "tests" "4-8 min" run_tests build 15 -j "$(($(nproc) + 1))" "$@"
+    ;;
+  selected)
+    packages --quick
+    step "build of the selected tests" "1-10 min the first time" build_selected "$@"
+    step "tests" "up to 4 min" run_tests build 15 "$@"
     ;;
   compat)
     packages --compat

@@ -26,20 +26,21 @@ if(NOT DECREE_SANITIZE)  # it reads the sources, and runs nothing of them
   add_subdirectory(scripts)
 endif()
 
-# What scripts/test.sh builds by default: the programs and preloaded libraries that its tests use.
-add_custom_target(quick_tests)
-add_dependencies(quick_tests decreed decree decree-plan-sim decree-sim)
-if(DECREE_INSTALL)
-  add_dependencies(quick_tests decree_installable)
-endif()
-get_directory_property(areas SUBDIRECTORIES)
-list(FILTER areas EXCLUDE REGEX "/tests/fuzz$")
-foreach(area ${areas})
-  get_directory_property(targets DIRECTORY ${area} BUILDSYSTEM_TARGETS)
-  foreach(target ${targets})
-    get_target_property(type ${target} TYPE)
-    if(target MATCHES "_test$" OR type STREQUAL "MODULE_LIBRARY")
-      add_dependencies(quick_tests ${target})
-    endif()
-  endforeach()
+get_property(programs GLOBAL PROPERTY DECREE_TEST_PROGRAMS)
+foreach(program ${programs})  # only now are all their libraries defined
+  decree_link_libraries_first(${program})
 endforeach()
+
+# What the tests with real processes run or preload.
+add_custom_target(test_processes)
+foreach(target decreed decree decree-plan-sim decree_installable decree_faults slow_reads mock_host
+        mock_space lock_peer_of_python_test)
+  if(TARGET ${target})
+    add_dependencies(test_processes ${target})
+  endif()
+endforeach()
+
+# What scripts/test.sh builds by default.
+list(REMOVE_ITEM programs fuzz_test model_bugs_test)
+add_custom_target(quick_tests)
+add_dependencies(quick_tests test_processes decree-sim ${programs})

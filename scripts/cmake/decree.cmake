@@ -162,8 +162,44 @@ function(decree_test name)
     decree_flags decree_warnings ${ARG_DEPS} GTest::gmock GTest::gtest_main)
   # Optimising a test takes longer than running it. The product under test keeps its own flags.
   target_compile_options(${name} PRIVATE -O0)
+  set_property(GLOBAL APPEND PROPERTY DECREE_TEST_PROGRAMS ${name})
+  decree_needs(${name} ${name})
   add_test(NAME ${name} COMMAND ${name} --gtest_brief=1)
   set_tests_properties(${name} PROPERTIES LABELS unit ENVIRONMENT "${DECREE_TEST_ENVIRONMENT}")
+endfunction()
+
+# decree_needs(TEST TARGET...): what `scripts/test.sh -R TEST` builds. The default is everything.
+function(decree_needs test)
+  add_custom_target(for_${test})
+  if(ARGN)
+    add_dependencies(for_${test} ${ARGN})
+  endif()
+endfunction()
+
+# Appends the static libraries that a target links, each after those that it uses.
+function(decree_collect_libraries target list)
+  get_target_property(used ${target} LINK_LIBRARIES)
+  list(FILTER used INCLUDE REGEX "^decree_|_object$")
+  foreach(library ${used})
+    if(NOT library IN_LIST ${list})
+      decree_collect_libraries(${library} ${list})
+    endif()
+  endforeach()
+  get_target_property(type ${target} TYPE)
+  if(type STREQUAL "STATIC_LIBRARY")
+    list(APPEND ${list} ${target})
+  endif()
+  return(PROPAGATE ${list})
+endfunction()
+
+# decree_link_libraries_first(PROGRAM): the linker keeps the first copy of each template and inline
+# function. A test's unoptimised copies would otherwise replace those of the product.
+function(decree_link_libraries_first program)
+  set(archives "")
+  decree_collect_libraries(${program} archives)
+  list(TRANSFORM archives REPLACE ".+" "$<TARGET_FILE:\\0>")
+  target_link_options(${program} PRIVATE LINKER:--whole-archive ${archives}
+    LINKER:--no-whole-archive)
 endfunction()
 
 # decree_in_every_stage(TEST): it runs many seeds, and is built even with DECREE_UNIT_TESTS=OFF.

@@ -7,6 +7,7 @@ if(TARGET decreed AND NOT DECREE_SANITIZE)  # cluster_test runs those processes 
     add_test(NAME ${name} COMMAND ${CMAKE_COMMAND} -E env PYTHONDONTWRITEBYTECODE=1
       ${DECREE_BROWSER_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py --build ${CMAKE_BINARY_DIR})
     set_tests_properties(${name} PROPERTIES RUN_SERIAL TRUE)
+    decree_needs(${name} decreed decree)
   endforeach()
   decree_label(slow key_browser_test overview_test report_test split_view_test)
 endif()

@@ -15,6 +15,7 @@ decree_library(decree_model_bugs SOURCES ../support/planted_bugs.cc
   COLD ${core_sources} ${model_sources} DEPS Boost::headers PkgConfig::XXHASH)
 target_compile_definitions(decree_model_bugs PUBLIC DECREE_BUGS)
 decree_test(model_bugs_test SOURCES model_bugs_test.cc DEPS decree_model_bugs)
+decree_label(ci model_bugs_test)  # It compiles the core a second time.
 decree_program(model-check-bugs COLD main.cc DEPS decree_model_bugs CLI11::CLI11)
 if(DECREE_SANITIZE)  # the tests run the same searches
   set_target_properties(model-check model-check-bugs PROPERTIES EXCLUDE_FROM_ALL ON)

@@ -1,6 +1,5 @@
 file(GLOB sources CONFIGURE_DEPENDS *_test.cc)
 if(sources)
-  decree_alone(http_wire_test.cc)
   decree_test(net_test SOURCES ${sources} DEPS decree_net decree_node decree_daemon)
   target_compile_definitions(net_test PRIVATE
     BOOST_ASIO_SEPARATE_COMPILATION BOOST_BEAST_SEPARATE_COMPILATION)

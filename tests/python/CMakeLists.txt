@@ -1,7 +1,6 @@
 # The package in client/python against real nodes. Debian installs gunicorn for the system's
 # Python, which tests/browser found.
 if(TARGET decreed AND TARGET decree AND NOT DECREE_SANITIZE)
-  # The suffix makes it part of quick_tests.
   add_executable(lock_peer_of_python_test lock_peer.cc)
   target_link_libraries(lock_peer_of_python_test PRIVATE decree::client)
   set_target_properties(lock_peer_of_python_test PROPERTIES
@@ -10,4 +9,5 @@ if(TARGET decreed AND TARGET decree AND NOT DECREE_SANITIZE)
     ${PROJECT_SOURCE_DIR}/tests/cluster/run.py --build ${CMAKE_BINARY_DIR}
     --directory ${CMAKE_CURRENT_SOURCE_DIR} -j 4)
   set_tests_properties(python_test PROPERTIES RESOURCE_LOCK cluster)
+  decree_needs(python_test decreed decree lock_peer_of_python_test)
 endif()

@@ -1,7 +1,6 @@
 find_package(rapidcheck REQUIRED)
 file(GLOB sources CONFIGURE_DEPENDS *_test.cc)
 if(sources)
-  decree_alone(placement_moves_test.cc plan_story_test.cc planner_start_test.cc planner_test.cc)
   decree_test(rebalance_test SOURCES ${sources} DEPS decree_plan_script rapidcheck_gtest)
   target_compile_definitions(rebalance_test PRIVATE ${testdata})
   set(stories 200)

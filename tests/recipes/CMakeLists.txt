@@ -5,4 +5,5 @@ if(TARGET decreed AND NOT DECREE_SANITIZE)
     ${PROJECT_SOURCE_DIR}/tests/cluster/run.py --build ${CMAKE_BINARY_DIR}
     --directory ${CMAKE_CURRENT_SOURCE_DIR})
   set_tests_properties(recipes_test PROPERTIES RESOURCE_LOCK cluster)
+  decree_needs(recipes_test test_processes)
 endif()

@@ -6,3 +6,8 @@ if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
   add_test(NAME check_statics_test COMMAND ${DECREE_PYTHON} -B
     ${CMAKE_CURRENT_SOURCE_DIR}/check_statics_test.py ${CMAKE_COMMAND} ${CMAKE_CXX_COMPILER})
 endif()
+get_directory_property(tests TESTS)
+decree_label(ci ${tests})
+foreach(test ${tests})
+  decree_needs(${test})
+endforeach()

@@ -6,7 +6,6 @@ file(GLOB_RECURSE sim_sources CONFIGURE_DEPENDS *.cc)
 list(FILTER sim_sources EXCLUDE REGEX "/(main|[^/]*_test|libc_ban|sim_f[^/]*|rocks_[^/]*)\\.cc$")
 # What consensus messages say, for --trace.
 list(APPEND sim_sources ${DECREE_SOURCE_DIR}/tests/consensus/describe.cc)
-decree_alone(workload/load.cc scenarios/scenario_moves_test.cc)
 decree_library(decree_sim_world COLD ${sim_sources}
   DEPS decree_node_core decree_sim_fs decree_linearizability Boost::json)
 decree_program(decree-sim COLD runner/main.cc DEPS decree_sim_world decree_planted_bugs
@@ -28,7 +27,9 @@ else()
   add_test(NAME sim_exhaustive_test COMMAND sim_test --gtest_brief=1 --gtest_filter=${exhaustive})
   set_tests_properties(sim_exhaustive_test PROPERTIES
     LABELS "unit;seeds;slow;exhaustive" COST 500 ENVIRONMENT DECREE_TEST_PERCENT=100)
+  decree_needs(sim_exhaustive_test sim_test)
 endif()
 add_test(NAME sim_command_line COMMAND ${CMAKE_COMMAND} -E env PYTHONDONTWRITEBYTECODE=1
   ${DECREE_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/runner/command_line_test.py
   --program $<TARGET_FILE:decree-sim>)
+decree_needs(sim_command_line decree-sim)

@@ -3,5 +3,4 @@ file(GLOB sources CONFIGURE_DEPENDS *.cc)
 list(FILTER sources EXCLUDE REGEX "/planted_bugs\\.cc$")
 # Only this library reads the list, so that a new bug relinks few programs.
 decree_library(decree_planted_bugs COLD planted_bugs.cc)
-decree_alone(mem_log.cc)
 decree_library(decree_test_support COLD ${sources} DEPS decree_store)

@@ -15,3 +15,7 @@ if(TARGET docs)
     WORKING_DIRECTORY ${DECREE_SOURCE_DIR})
   decree_label(packaging docs_test)
 endif()
+
+foreach(test tidy_test headers_test docs_test)
+  decree_needs(${test})
+endforeach()
