@@ -8,7 +8,7 @@
 # These install what `cmake --preset release` needs, and:
 #   --release     nothing else
 #   --quick       the programs that scripts/test.sh runs without options
-#   --compat      what the Python package of release 0.4.0 needs
+#   --compat      what the releases' Python packages and their tests need
 #   --sanitizers  clang, its sanitizers and its symbolizer
 #   --lint        the linters
 #   --packaging   what builds and tests the Debian packages, alert rules and API reference
@@ -33,6 +33,7 @@ packages=(
 development=(dpkg-dev file libgtest-dev libgmock-dev libbenchmark-dev librapidcheck-dev
   liblmdb-dev libsqlite3-dev)
 archive=(patchelf python3-pip python3-setuptools python3-wheel)
+python_tests=(python3-httpx python3-pip python3-setuptools python3-wheel gunicorn python3-uvicorn)
 options=("$@")
 (($#)) || options+=(--sanitizers)
 [[ " $* " != *" --tests "* ]] || options+=(--sanitizers --packaging)
@@ -41,12 +42,11 @@ for option in "${options[@]}"; do
     --demo) development=() ;;
     --archive) development=() && packages+=("${archive[@]}") ;;
     --release) ;;
-    --compat) packages+=(python3-httpx) ;;
+    --compat) packages+=("${python_tests[@]}" openssl git) ;;
     --quick | --tests)
       packages+=(wrk hey "${node[@]}" zsh iproute2 openssl git nginx etcd-server etcd-client)
       packages+=(chromium chromium-driver python3-selenium)
-      packages+=(python3-httpx python3-pip python3-setuptools python3-wheel)
-      packages+=(gunicorn python3-uvicorn)
+      packages+=("${python_tests[@]}")
       ;;
     --sanitizers) packages+=(clang-19 libclang-rt-19-dev llvm-19) ;;
     --lint)

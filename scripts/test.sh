@@ -142,7 +142,7 @@ case $mode in
     ;;
   compat)
     packages --compat
-    build release build decreed decree decree_client_shared decree_c
+    build release build decreed decree decree_client_shared decree_c lock_peer_of_python_test
     stage_compat "$@"
     ;;
   packaging)

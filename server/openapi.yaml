@@ -214,7 +214,8 @@ paths:
       operationId: createSession
       summary: Get a session, in which writes are safe to repeat
       description: >-
-        The session is valid at every node, for all keys, and only with the same token. Use it for
+        The session is valid at every node, for all keys, and with any token of the same prefix.
+        Below format level 6, it needs the same token. Use it for
         new writes for up to ten minutes. It need not be closed. Returns 422 below format level 5.
         Earlier releases return 403 or 404.
       parameters:
@@ -958,7 +959,8 @@ components:
       name: Idempotency-Key
       in: header
       description: >-
-        A client-chosen key of 1 to 255 bytes, scoped to the method and path. For one hour,
+        A client-chosen key of 1 to 255 bytes, or that of Python's `OutcomeUnknown`.
+        It is scoped to the method and path. For one hour,
         repeating the request with the same key returns the first response without executing it
         again. A failed condition is remembered; 429, 503 and 504 are not. Reusing the key for a
         different request returns 422. A shard that cannot store more idempotency keys returns 429.

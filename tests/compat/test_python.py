@@ -1,4 +1,6 @@
 """The Python package works with released nodes, and the released package with new nodes."""
+import ast
+import re
 import shutil
 import subprocess
 import sys
@@ -8,10 +10,11 @@ from pathlib import Path
 from unittest import mock
 
 import release
+from credentials import with_tokens
 from harness import Skipped, expect, wait_until
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "python"))
-from clients import connect, decree, equal, keys, raises  # noqa: E402  (it needs the path above)
+from clients import ROOT, connect, decree, equal, keys, raises  # noqa: E402  (needs that path)
 from mock_proxy import losing_answers, proxy  # noqa: E402
 
 
@@ -30,6 +33,16 @@ def test_the_new_package_with_a_released_node(cluster):
                 direct.lock("{t}lock", timeout=0.3).acquire()
         equal([db.transact(lambda txn: txn.add("n")) for _ in range(2)], [1, 2])
         equal(keys(direct.scan()), ["n", "{t}k"])
+
+
+def test_a_bare_host_reaches_a_released_node(cluster):
+    release.start_nodes_with(cluster, release.DAEMON)
+    token = with_tokens(cluster)["writer"]
+    for node in (cluster.nodes[0], cluster.first(1)):
+        with mock.patch.multiple("decree._endpoint", DEFAULT_PORT=cluster.free_port(),
+                                 SCHEME_PORTS={"http": node.http}), \
+                decree.Client("127.0.0.1", token=token) as db:
+            equal(db.put("k", "v"), db.get("k").version)
 
 
 def test_it_does_not_fail_over_to_another_cluster(cluster):
@@ -94,12 +107,52 @@ def test_writes_count_once_through_a_rolling_upgrade(cluster):
         equal(sums, list(range(1, int(db.get("n").value) + 1)))
 
 
-def test_the_released_package_passes_its_tests_with_new_nodes(cluster):
+def _python():
     if release.LEVEL < 4:
         raise Skipped(f"release {release.VERSION} has no Python package")
-    python = shutil.which("python3", path="/usr/bin") or sys.executable  # It has Debian's httpx.
+    return shutil.which("python3", path="/usr/bin") or sys.executable  # It has Debian's httpx.
+
+
+def _run_python_tests(cluster, root, *selection):
     done = subprocess.run(
-        [python, "-B", release.SOURCE / "tests/cluster/run.py", "--build", cluster.build,
-         "--directory", release.SOURCE / "tests/python", "--modules", "calls", "faults",
-         "transact"], capture_output=True, text=True, timeout=900, check=False)
-    expect(done.returncode == 0, f"{done.stdout[-4000:]} {done.stderr[-2000:]}")
+        [_python(), "-B", root / "tests/cluster/run.py", "--build", cluster.build, "--directory",
+         root / "tests/python", *selection], capture_output=True, text=True, timeout=900)
+    told = "\n".join(line for line in done.stdout.splitlines() if not line.startswith("[  OK  ]"))
+    expect(done.returncode == 0, f"{told[:8000]} {done.stderr[-2000:]}")
+    print(told)
+
+
+def test_the_released_package_passes_its_tests_with_new_nodes(cluster):
+    _run_python_tests(cluster, release.SOURCE, "--modules", "calls", "faults", "transact")
+
+
+def test_the_new_package_passes_the_released_tests(cluster):
+    _python()
+    root = Path(cluster.path("release"))
+    shutil.copytree(release.SOURCE, root, ignore=shutil.ignore_patterns("build", "testdata"))
+    shutil.rmtree(root / "client/python")
+    shutil.copytree(ROOT / "client/python", root / "client/python")
+    shutil.copy(ROOT / "CMakeLists.txt", root)  # A test compares the package's version with it.
+    for module in root.glob("tests/python/test_*.py"):
+        text = module.read_text()
+        private = [test.name for test in ast.parse(text).body
+                   if isinstance(test, ast.FunctionDef) and test.name.startswith("test_")
+                   and re.search(r"\b(decree|db)\._[a-z]", ast.unparse(test))]
+        module.write_text(text + "".join(f"del {name}\n" for name in private))
+    _run_python_tests(cluster, root, "-j", "4")
+
+
+def test_each_package_resolves_the_unknown_outcomes_of_the_other(cluster):
+    def add(root, server, *key):
+        program = ("import decree, sys\n"
+                   "try: print(decree.Client(sys.argv[1]).add('n', idempotency_key=(sys.argv[2:] or"
+                   " [None])[0]))\n"
+                   "except decree.OutcomeUnknown as error: print(error.idempotency_key)")
+        return subprocess.check_output(
+            [_python(), "-Bc", program, f"http://127.0.0.1:{server.http}", *key],
+            cwd=root / "client/python", text=True, timeout=120).strip()
+
+    node = cluster.first(1)
+    with proxy(lambda request: request.forward(node) and request.respond(500, b""), node) as lossy:
+        equal(add(ROOT, node, add(release.SOURCE, lossy)), "1")
+        equal(add(release.SOURCE, node, add(ROOT, lossy)), "2")

@@ -3,6 +3,7 @@ import asyncio
 import contextlib
 import gc
 import itertools
+import signal
 import threading
 import types
 from concurrent.futures import ThreadPoolExecutor
@@ -181,6 +182,26 @@ def test_connections_are_reused_beside_watches_and_bounded_in_a_crowd(cluster):
 
     with mock.patch("decree._io._STALLED_S", 600):
         asyncio.run(main(cluster.first(1)))
+
+
+def test_connections_stay_bounded_while_all_nodes_stall(cluster):
+    async def main():
+        async with connect(*nodes, kind=decree.AsyncClient, timeout=600) as db:
+            before, most = open_sockets(), 0
+            for node in nodes:
+                node.process.send_signal(signal.SIGSTOP)
+            gets = asyncio.gather(*(db.get("k") for _ in range(700)))
+            late = asyncio.create_task(db.put("k", "", timeout=4))
+            while not gets.done():
+                await asyncio.sleep(0.05)
+                most = max(most, len(open_sockets() - before))
+                for node in nodes if late.done() else ():
+                    node.process.send_signal(signal.SIGCONT)
+            expect(most <= 256, f"{most} connections")
+            equal((set(await gets), type(late.exception())), ({None}, decree.Unavailable))
+
+    nodes = cluster.of(2, 1)
+    asyncio.run(main())
 
 
 def test_stalled_calls_do_not_block_the_others(_):

@@ -4,7 +4,6 @@ import gc
 import pydoc
 import ssl
 import warnings
-from unittest import mock
 
 from clients import connect, decree, equal, raises, says
 from credentials import with_tls
@@ -21,25 +20,6 @@ def test_the_wrong_port_or_scheme(cluster):
         with decree.Client(f"127.0.0.1:{port}", tls=tls, timeout=0.3) as db, \
                 says(decree.Unavailable, words, maybe_applied=False):
             db.put("k", "v")
-
-
-def test_a_bare_host_has_the_default_port_or_else_that_of_its_scheme(cluster):
-    first, second, closed = cluster.first(1).http, cluster.first(1).http, cluster.free_port()
-    equal(decree._endpoint.DEFAULT_PORT, 4780)
-    for endpoint, default, total in (("127.0.0.1", first, 1), ("http://127.0.0.1", first, 1),
-                                     ("127.0.0.1", closed, 2)):
-        with mock.patch.multiple("decree._endpoint", DEFAULT_PORT=default,
-                                 SCHEME_PORTS={"http": second}), decree.Client(endpoint) as db:
-            equal(db.add("n"), total)
-
-
-def test_a_bare_host_with_tls_passes_over_a_plain_default_port(cluster):
-    with_tls(cluster)
-    secure, plain = cluster.nodes[0], cluster.first(1)
-    with mock.patch.multiple("decree._endpoint", DEFAULT_PORT=plain.http,
-                             SCHEME_PORTS={"https": secure.http}), \
-            decree.Client("127.0.0.1", tls=cluster.tls) as db:
-        equal(db.add("n"), 1)
 
 
 def test_an_endpoint_with_a_route(cluster):

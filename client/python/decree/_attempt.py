@@ -9,6 +9,7 @@ from ._endpoint import Endpoint
 from ._errors import ConditionFailed, Error, Refused, Unavailable
 from ._http import Response
 from ._identity import Identity, WrongCluster
+from ._ports import choose_port
 from ._steps import Steps
 from ._values import Json, Query, format_duration, parse_version
 
@@ -58,6 +59,8 @@ def attempt(request: Request[T], endpoint: Endpoint, identity: Identity, timeout
         return Failure(Refused("the key or range is too long", "too_large"), False)
     connection, sent = None, False
     try:
+        if len(endpoint.ports) > 1:
+            yield from choose_port(endpoint, connect_s)
         connection = yield from identity.connect(endpoint, connect_s)
         connection.silence_s, sent, headers = response_s, True, request.headers + identity.header()
         if request.idempotency_key is not None:
@@ -65,7 +68,7 @@ def attempt(request: Request[T], endpoint: Endpoint, identity: Identity, timeout
         response = yield from connection.exchange(
             endpoint.encode(request.method, target, headers, request.body))
         if response.is_success or response.is_from_node:
-            endpoint.on_answer(connection)
+            endpoint.on_answer()
         sent = response.status != 421
         if not (request.stream and response.is_success):
             response.content = yield from connection.read()

@@ -1,5 +1,6 @@
 """Opens a non-blocking socket: name lookup, TCP and TLS. Every failure is an OSError."""
 import contextlib
+import math
 import os
 import socket
 import ssl
@@ -14,31 +15,21 @@ from ._io import block
 from ._steps import Steps, Wait
 
 
-def connect(host: bytes, ports: Sequence[int], tls: ssl.SSLContext | None,
-            timeout_s: float) -> Steps[tuple[socket.socket, int]]:
-    """Returns a socket to the first address and port that accept, and that port."""
+def connect(host: bytes, port: int, tls: ssl.SSLContext | None, timeout_s: float,
+            accept_s: float = math.inf) -> Steps[socket.socket]:
+    """Returns a socket to the first address that accepts. Each has at most `accept_s` for that."""
     until = time.monotonic() + timeout_s
     found = yield from _resolve(host, until)
-    addresses = [(family, (address[0], port, *address[2:]))
-                 for port in ports for family, *_, address in found]
     errors = []
-    for tried, (family, address) in enumerate(addresses):
+    for tried, (family, *_, address) in enumerate(found):
         now = time.monotonic()
-        share = now + (until - now) / (len(addresses) - tried)
+        share = now + min((until - now) / (len(found) - tried), accept_s)
         try:
-            sock = yield from _open(family, address, share)
+            sock = yield from _open(family, (address[0], port, *address[2:]), share)
         except OSError as error:
             errors.append(str(error))
             continue
-        is_last_port = address[1] == ports[-1]
-        try:
-            if tls:
-                sock = yield from _secure(sock, host, tls, until if is_last_port else share)
-            return sock, address[1]
-        except OSError as error:
-            if is_last_port:
-                raise
-            errors.append(str(error))  # A plain node may have a TLS proxy on the next port.
+        return (yield from _secure(sock, host, tls, until)) if tls else sock
     raise OSError("; ".join(dict.fromkeys(errors)))
 
 

@@ -10,11 +10,12 @@ from typing import TypeVar, cast
 from urllib.parse import quote
 
 from ._attempt import Failure, Request, attempt
-from ._endpoint import Endpoint
+from ._endpoint import Endpoint, Pool
 from ._errors import ConditionFailed, Error, OutcomeUnknown, Refused, Unavailable
 from ._fork import PerProcess
 from ._identity import Identity
-from ._sessions import Sessions, Ticket, ticket_in_key
+from ._repeat_key import key_of, ticket_in_key
+from ._sessions import Sessions, Ticket
 from ._steps import Steps, pauses, sleep
 
 T = TypeVar("T")
@@ -45,7 +46,9 @@ class Delivery:
         if tls is not None and not hasattr(tls, "wrap_socket"):
             raise TypeError(f"tls must be an ssl.SSLContext, not {type(tls).__name__}")
         listed = endpoints.split(",") if isinstance(endpoints, str) else endpoints
-        self._endpoints = {one.url: one for one in (Endpoint(text, tls, token) for text in listed)}
+        pools: list[Pool] = []
+        parsed = (Endpoint(text, tls, token, pools) for text in listed)
+        self._endpoints = {one.url: one for one in parsed}
         if not self._endpoints:
             raise ValueError("no endpoints; name at least one, such as http://127.0.0.1:4780")
         self._url = next(iter(self._endpoints))
@@ -89,7 +92,7 @@ class Delivery:
                 return (yield from self._retry(request, deadline))
             except OutcomeUnknown as doubt:
                 sessions.retire(ticket)
-                doubt.idempotency_key = ticket.as_key(request)
+                doubt.idempotency_key = key_of(ticket, request)
                 raise
             except _SessionExpired as expired:
                 sessions.retire(ticket)
@@ -128,7 +131,7 @@ class Delivery:
             doubt = error
         except _SessionExpired as expired:
             doubt = _doubt(expired.args[0], None)
-        doubt.idempotency_key = ticket.as_key(request)
+        doubt.idempotency_key = key_of(ticket, request)
         raise doubt
 
     def _retry(self, request: Request[T], deadline: float) -> Steps[T]:

@@ -50,8 +50,8 @@ def wait_for(sock: socket.socket, until: float, to_write: bool) -> Wait:
 class Connection:
     """Has one user at a time, who must close it or return it to its endpoint."""
 
-    def __init__(self, sock: socket.socket, url: str, port: int) -> None:
-        self._sock, self.url, self.port = sock, url, port
+    def __init__(self, sock: socket.socket, url: str) -> None:
+        self._sock, self.url = sock, url
         self.silence_s = 0.0  # How long the peer may neither send nor receive.
         self.idle_since = 0.0
         self.identified = False  # The peer was asked for its cluster.

@@ -9,12 +9,14 @@ import time
 from collections import OrderedDict
 from typing import Protocol, TypeVar, cast
 
+from ._errors import Unavailable
 from ._steps import Steps, Wait
 
 T = TypeVar("T")
 
 MAX_CALLS = 128  # That an asyncio client starts together. Each needs a connection.
 _STALLED_S = 1.0  # After this, a call no longer counts, so a failed shard cannot block the others.
+_MAX_CONNECTIONS = 256  # Of all its calls, also the stalled ones.
 _POLL_S = 0.05
 
 
@@ -23,7 +25,7 @@ class Io(Protocol):
         """Runs the steps to their end, or closes them."""
 
     async def call(self, steps: Steps[T], timeout_s: float) -> T:
-        """Like run(), for a request. It may first wait for its turn, for part of the timeout."""
+        """Like run(), for a request. It may first wait for its turn, within the timeout."""
 
 
 def block(wait: Wait) -> bool:
@@ -63,7 +65,7 @@ class AsyncIo:
     """A socket is known to the event loop only during a wait, so a client can outlive its loop."""
 
     def __init__(self) -> None:
-        self._turns: _Turns | None = None
+        self._turns: tuple[_Turns, _Turns] | None = None
 
     async def run(self, steps: Steps[T]) -> T:
         try:
@@ -75,17 +77,25 @@ class AsyncIo:
             steps.close()
 
     async def call(self, steps: Steps[T], timeout_s: float) -> T:
-        loop, turns = asyncio.get_running_loop(), self._turns
-        if turns is None or turns.loop is not loop:
-            turns = self._turns = _Turns(loop)
-        turn, stalled = turns.join(), None
+        loop, deadline = asyncio.get_running_loop(), time.monotonic() + timeout_s
+        if self._turns is None or self._turns[0].loop is not loop:
+            self._turns = _Turns(loop, MAX_CALLS), _Turns(loop, _MAX_CONNECTIONS)
+        starts, connections = self._turns
+        start, connection, stalled = starts.join(), None, None
         try:
-            if not turn.done():
-                await _woken(turn, timeout_s / 2)
-            stalled = loop.call_later(_STALLED_S, turns.leave, turn)
+            if not start.done():
+                await _woken(start, timeout_s / 2)
+            if not (connection := connections.join()).done():
+                await _woken(connection, deadline - time.monotonic())
+                if not connections.runs(connection) or time.monotonic() >= deadline:
+                    raise Unavailable(f"all {_MAX_CONNECTIONS} connections of the client stayed "
+                                      "busy until the timeout; nothing was sent", "unavailable")
+            stalled = loop.call_later(_STALLED_S, starts.leave, start)
             return await self.run(steps)
         finally:
-            turns.leave(turn)
+            if connection:
+                connections.leave(connection)
+            starts.leave(start)
             if stalled:
                 stalled.cancel()
 
@@ -93,8 +103,8 @@ class AsyncIo:
 class _Turns:
     """Starts calls in their order, so that a large gather() does not run out of descriptors."""
 
-    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
-        self.loop = loop
+    def __init__(self, loop: asyncio.AbstractEventLoop, limit: int) -> None:
+        self.loop, self._limit = loop, limit
         self._running: set[asyncio.Future[None]] = set()
         self._waiting: OrderedDict[asyncio.Future[None], None] = OrderedDict()
 
@@ -104,13 +114,16 @@ class _Turns:
         self._start_next()
         return turn
 
+    def runs(self, turn: asyncio.Future[None]) -> bool:
+        return turn in self._running
+
     def leave(self, turn: asyncio.Future[None]) -> None:
         self._running.discard(turn)
         self._waiting.pop(turn, None)
         self._start_next()
 
     def _start_next(self) -> None:
-        if self._waiting and len(self._running) < MAX_CALLS:
+        if self._waiting and len(self._running) < self._limit:
             turn, _ = self._waiting.popitem(last=False)
             self._running.add(turn)
             _wake(turn)

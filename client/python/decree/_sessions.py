@@ -1,22 +1,15 @@
 """Numbers the writes of one process, so that a shard recognizes a repeat (docs/http-api.md)."""
 import dataclasses
 import math
-import re
 import threading
 import time
-import zlib
-from typing import Any, NamedTuple
-
-from ._attempt import Request
-from ._errors import Refused
+from typing import NamedTuple
 
 # After both together, a write can still be repeated for an hour.
 _LIFETIME_S = 570.0
 _LAST_WRITE_S = 30.0
 _UNSUPPORTED_S = 60.0  # The cluster may be upgraded meanwhile.
 _MAX_SPAN = 1024  # Bounds the responses that one stuck write makes the shards keep.
-_KEY = re.compile(r"decree-session\.([0-9]+)\.([0-9a-f]+)\.([\w.~%-]+)=*", re.ASCII)
-_KEY_BYTES = 256  # Too long for a node, so an older client cannot apply the write again.
 
 
 class Ticket(NamedTuple):
@@ -26,24 +19,6 @@ class Ticket(NamedTuple):
 
     def query(self) -> str:
         return f"session={self.session}&sequence={self.sequence}&oldest={self.oldest}&"
-
-    def as_key(self, request: Request[Any]) -> str:
-        """For OutcomeUnknown.idempotency_key."""
-        key = f"decree-session.{self.sequence}.{_digest(request)}.{self.session}"
-        return key.ljust(_KEY_BYTES, "=")
-
-
-def ticket_in_key(key: str, request: Request[Any]) -> Ticket | None:
-    if not (parts := _KEY.fullmatch(key)):
-        return None
-    if parts[2] != _digest(request):  # A node would answer with the other request's response.
-        raise Refused("the idempotency key belongs to a different request", "impossible")
-    return Ticket(parts[3], int(parts[1]), 1)
-
-
-def _digest(request: Request[Any]) -> str:
-    head = f"{request.method} {request.path} {request.query.get('ttl')!r} {request.headers}"
-    return f"{zlib.crc32(head.encode() + (request.body or b'')):x}"
 
 
 @dataclasses.dataclass

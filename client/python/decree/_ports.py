@@ -1,0 +1,88 @@
+"""Finds the port of a bare host name.
+
+Release 0.4.0 used the scheme's port, and 0.5.0 preferred Decree's own. Either may belong to another
+program, so both are first asked without the token.
+"""
+import contextlib
+import math
+import ssl
+import time
+
+from ._endpoint import Endpoint
+from ._http import Response
+from ._identity import WrongCluster
+from ._steps import Steps
+
+# A node refuses the empty key without asking a shard, and any proxy for data passes this route.
+_PROBE = "/v1/kv/"
+_MAX_BODY_BYTES = 1 << 20
+_MIN_ACCEPT_S = 0.1
+
+
+def choose_port(endpoint: Endpoint, timeout_s: float) -> Steps[None]:
+    """Leaves the endpoint with one port. Raises OSError if Decree answers at none."""
+    ports, accept_s, until = endpoint.ports, math.inf, time.monotonic() + timeout_s
+    clusters: dict[int, str] = {}
+    errors: dict[int, OSError] = {}
+    for tried, port in enumerate(ports):
+        began = time.monotonic()
+        try:
+            clusters[port] = yield from _probe(
+                endpoint, port, max(until - began, timeout_s / 2) / (len(ports) - tried), accept_s)
+            # The host's distance is now known, so a firewall at the other port costs little time.
+            accept_s = _MIN_ACCEPT_S + 2 * (time.monotonic() - began)
+        except OSError as error:
+            errors[port] = error
+    if not clusters:
+        if isinstance(errors[ports[-1]], ssl.SSLCertVerificationError):
+            raise errors[ports[-1]]
+        raise OSError("; ".join(f"port {port}: {error}" for port, error in errors.items()))
+    if len(clusters) > 1:
+        yield from _require_one_cluster(endpoint, clusters, timeout_s / 2)
+    # A node that does not name its cluster is older than 0.5.0, so the older meaning holds. A
+    # password is for the proxy, and a node would refuse it.
+    chosen = list(clusters)[0 if all(clusters.values()) and not endpoint.has_password else -1]
+    if len(endpoint.ports) > 1:  # Otherwise another call has chosen meanwhile.
+        endpoint.ports = [chosen]
+
+
+def _probe(endpoint: Endpoint, port: int, timeout_s: float, accept_s: float) -> Steps[str]:
+    """Returns the cluster, or "" if the node does not name it."""
+    request = endpoint.encode("GET", _PROBE, anonymous=True)
+    response = yield from _ask(endpoint, port, request, timeout_s, accept_s)
+    challenge = response.headers.get("www-authenticate", "")
+    if endpoint.has_password and challenge.lower().startswith("basic"):
+        # Nodes take no password, so the one in the address is meant for this proxy.
+        response = yield from _ask(endpoint, port, endpoint.encode("GET", _PROBE), timeout_s)
+    if cluster := response.headers.get("decree-cluster"):
+        return cluster
+    with contextlib.suppress(ValueError, LookupError, TypeError):
+        if response.json()["outcome"] == "not_applied":
+            return ""
+    raise OSError(f"HTTP {response.status} did not come from Decree; if a proxy there needs the "
+                  "token, add the port to the endpoint")
+
+
+def _require_one_cluster(endpoint: Endpoint, clusters: dict[int, str],
+                         timeout_s: float) -> Steps[None]:
+    status = endpoint.encode("GET", "/v1/admin/cluster")
+    for port in [port for port, cluster in clusters.items() if not cluster]:
+        with contextlib.suppress(OSError, ValueError, LookupError, TypeError):
+            response = yield from _ask(endpoint, port, status, timeout_s)
+            clusters[port] = str(response.json()["cluster_id"])
+    if len(set(clusters.values()) - {""}) > 1:
+        both = " and ".join(f"cluster {name} at port {port}" for port, name in clusters.items())
+        raise WrongCluster(f"{endpoint.url} has two stores, {both}; add the port to the endpoint")
+
+
+def _ask(endpoint: Endpoint, port: int, request: bytes, timeout_s: float,
+         accept_s: float = math.inf) -> Steps[Response]:
+    """Another program's response may never end, so only its start is read."""
+    until = time.monotonic() + timeout_s
+    with contextlib.closing((yield from endpoint.open(port, timeout_s, accept_s))) as connection:
+        response = yield from connection.exchange(request)
+        while part := (yield from connection.read_part()):
+            response.content += part
+            if len(response.content) > _MAX_BODY_BYTES or time.monotonic() > until:
+                break
+        return response
