@@ -359,6 +359,34 @@ TEST(GoldenDiskTest, BackupsOfTheFourthReleaseRestoreEachKeyOnce) {
   }
 }
 
+// Recorded from the programs of 0.5.0, through HTTP sessions and beside a watch. After the backup
+// came a delete, a batch and a range transaction, and then the node was killed.
+TEST(GoldenDiskTest, TheBackupAndTheNodeOfTheFifthReleaseOpenWhole) {
+  Contents expected = WithNumberedKeys(100, {{"a", "40"},
+                                             {"b", "60"},
+                                             {"deleted later", "3"},
+                                             {"for a century", "1"},
+                                             {"in a blob file", std::string(9000, 'b')}});
+  ExpectRestored("backup", expected, {}, kFifthRelease);
+
+  expected.erase("deleted later");
+  expected["a"] = "35";
+  expected["b"] = "65";
+  expected["in the log"] = "11";
+  const store::TempDir dir;
+  Restore(std::string(kFifthRelease) + "/node", dir.Sub("node"));
+  NodeOptions options = OptionsFor(dir.Sub("node"));
+  options.shards = 2;
+  auto node = Node::Open(options);
+  ASSERT_TRUE(node) << node.error().ToString() << kAdvice;
+  const Client db = (*node)->client();
+  EXPECT_EQ(ContentsOf(db), expected) << kAdvice;
+  const boost::json::value settings = boost::json::parse(
+      db.Admin("GET", "/v1/admin/settings", {}, std::chrono::minutes(1)).value().body);
+  EXPECT_EQ(settings.at("disk_high_percent"), 80) << kAdvice;
+  EXPECT_EQ(settings.at("follower_reads"), "off") << kAdvice;
+}
+
 // The facts of a node, under the names that they have on its disk.
 TEST(GoldenDiskTest, FactsOfANodeSayWhatTheySaid) {
   const node::Identity identity{ClusterId{77}, NodeId{2}, 64, 3, true};
