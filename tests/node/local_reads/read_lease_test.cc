@@ -146,6 +146,106 @@ TEST_F(FollowerReadTest, TheShardSleepsOnceNobodyReads) {
   EXPECT_TRUE(holder_.host->replica().asleep());
 }
 
+enum class KindOfRead { kGet, kMultiGet, kBatch, kScan };
+
+// Each rule for reads, for a row that is only on disk.
+class ColdReadRulesTest : public FollowerReadTest, public testing::WithParamInterface<KindOfRead> {
+ protected:
+  void PutCold(std::uint64_t ttl_ms = 0) {
+    cluster_.Write({.key = Key("b"), .value = "stored", .ttl_ms = ttl_ms});
+    Pass(5ms);
+    for (const auto& [id, node] : cluster_.nodes()) node->host->Flush();
+    Pass(7ms);
+    for (const auto& [id, node] : cluster_.nodes()) {
+      node->cold = true;
+      auto& machine = dynamic_cast<store::KvMachine&>(node->host->machine());
+      machine.Rest();
+      EXPECT_TRUE(store::WouldBlock(machine.TryHead(Key("b"))));
+    }
+  }
+  static Pending StartRead(ShardHost& host) {
+    const Pending read = NewPending();
+    const std::string key = Key("b");
+    switch (GetParam()) {
+      case KindOfRead::kGet:
+        host.Read({key}, ReplyTo(read));
+        break;
+      case KindOfRead::kMultiGet:
+        host.ReadMany({{key}}, ReplyTo(read));
+        break;
+      case KindOfRead::kBatch:
+        host.ReadBatch({.ops = {{BatchOpKind::kGet, key}}}, ReplyTo(read), 2s);
+        break;
+      case KindOfRead::kScan:
+        host.Scan(ScanRequest{.prefix = key}, ReplyTo(read));
+        break;
+    }
+    return read;
+  }
+  std::string OutcomeOf(const Pending& read) {
+    if (!cluster_.executor().RunUntil([&] { return read->has_value(); }, 50ms)) return "waits";
+    const RpcResponse& response = **read;
+    if (response.code != Errc::kOk) return std::string(ErrcName(response.code));
+    return response.body.find("stored") == std::string::npos ? "not_found" : "stored";
+  }
+  void ExpectHolderDeclines() {
+    EXPECT_EQ(holder_.GetDirectly(Key("b")), "declined");
+    EXPECT_EQ(OutcomeOf(StartRead(*holder_.host)), "not_leader");
+  }
+};
+INSTANTIATE_TEST_SUITE_P(Each, ColdReadRulesTest,
+                         testing::Values(KindOfRead::kGet, KindOfRead::kMultiGet,
+                                         KindOfRead::kBatch, KindOfRead::kScan));
+
+TEST_P(ColdReadRulesTest, AHolderAnswersBesideAWriteOfAnotherKey) {
+  PutCold(10'000);
+  ReceiveOnly({.key = Key("x")});
+  EXPECT_EQ(OutcomeOf(StartRead(*holder_.host)), "stored");
+}
+
+TEST_P(ColdReadRulesTest, AReceivedDeleteStopsAHolder) {
+  PutCold();
+  ReceiveOnly({.kind = CommandKind::kDelete, .key = Key("b")});
+  ExpectHolderDeclines();
+}
+
+TEST_P(ColdReadRulesTest, AReceivedTimeThatExpiresTheRowStopsAHolder) {
+  PutCold(10);
+  ReceiveOnly({.key = Key("x")});
+  ExpectHolderDeclines();
+}
+
+TEST_P(ColdReadRulesTest, NoReplicaAnswersAfterItsLease) {
+  PutCold();
+  HostNode& leader = cluster_.NodeOf(Leader());
+  leader.cut_off = holder_.cut_off = true;
+  Pass(leader.config_.consensus.lease);
+  for (HostNode* node : {&leader, &holder_}) {
+    EXPECT_EQ(node->GetDirectly(Key("b")), "declined");
+    EXPECT_NE(OutcomeOf(StartRead(*node->host)), "stored");
+  }
+}
+
+TEST_P(ColdReadRulesTest, ALockStopsAHolderAndDelaysTheLeader) {
+  PutCold();
+  const txn::Attempt attempt = AttemptOf(1);
+  const txn::LogPosition prepared = Lock(attempt, {BatchOpKind::kDelete, Key("b")});
+  Pass(10ms);
+  ExpectHolderDeclines();
+  const Pending read = StartRead(Leader());
+  EXPECT_EQ(OutcomeOf(read), "waits");
+  Resolve(attempt, prepared);
+  EXPECT_EQ(OutcomeOf(read), "not_found");
+}
+
+TEST_P(ColdReadRulesTest, ALeaderHidesARowThatExpiredDuringAnOutage) {
+  PutCold(1000);
+  for (const auto& [id, node] : cluster_.nodes()) node->cut_off = true;
+  Pass(5s);
+  for (const auto& [id, node] : cluster_.nodes()) node->cut_off = false;
+  EXPECT_EQ(OutcomeOf(StartRead(Leader())), "not_found");
+}
+
 TEST(ReadLeaseDemandTest, FollowsTheRatioOfReadsToWrites) {
   ReadLeaseDemand demand;
   Instant now;
