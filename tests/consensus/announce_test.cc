@@ -7,7 +7,7 @@ namespace decree::consensus::testing {
 namespace {
 
 constexpr Duration kAfter = 10ms;
-const Ballot kOwn = B(1, 1, 1);
+const Ballot kLeaderBallot = B(1, 1, 1);
 
 class AnnounceTest : public ::testing::Test {
  protected:
@@ -18,7 +18,7 @@ class AnnounceTest : public ::testing::Test {
     r.Forget();
   }
   void Choose(std::uint64_t slot) {
-    r.Get(2, Accepted{kOwn, kOwn, Slot{slot}, Slot{slot}});
+    r.Get(2, Accepted{kLeaderBallot, kLeaderBallot, Slot{slot}, Slot{slot}});
     r.Durable();
     ASSERT_EQ(r.replica().chosen(), Slot{slot});
   }

@@ -6,7 +6,7 @@
 namespace decree::consensus::testing {
 namespace {
 
-constexpr Duration kLease = 200ms;
+constexpr Duration kLeaseTime = 200ms;
 
 // 1 leads three voters and holds a lease.
 class LeaseScenarioTest : public ::testing::Test {
@@ -67,7 +67,7 @@ TEST(LeaseClockScenarioTest, Scenario27_DriftAtTheLimitLetsNoReadOutliveTheGrant
   const Instant grantor_start = grantor.now;
   std::optional<Duration> last_read;
   std::optional<Duration> first_promise;
-  for (Duration real{}; real <= 2 * kLease; real += 50us) {
+  for (Duration real{}; real <= 2 * kLeaseTime; real += 50us) {
     const auto drifted = [&](std::int64_t ppm) { return real + real * ppm / 1'000'000; };
     Replica reader = holder.replica();
     reader.RequestRead(holder_start + drifted(-half_ppm), 7);
@@ -78,7 +78,7 @@ TEST(LeaseClockScenarioTest, Scenario27_DriftAtTheLimitLetsNoReadOutliveTheGrant
   }
   ASSERT_TRUE(last_read && first_promise);
   EXPECT_LT(*last_read, *first_promise);
-  EXPECT_GT(*last_read, kLease - 10ms) << "the lease is not given away either";
+  EXPECT_GT(*last_read, kLeaseTime - 10ms) << "the lease is not given away either";
 }
 
 TEST_F(LeaseScenarioTest, Scenario30_TheOldLeaderComesBackWithoutItsRevokedLease) {

@@ -6,7 +6,7 @@ namespace {
 
 constexpr std::size_t kMiB = std::size_t{1} << 20;
 
-std::string Get(const std::string& key) {
+std::string GetRequest(const std::string& key) {
   return "GET /v1/kv/" + key + " HTTP/1.1\r\nHost: t\r\n\r\n";
 }
 std::string Times(int count, const std::string& text) {
@@ -32,7 +32,7 @@ TEST_F(HttpMemoryTest, ReadsUnderWayAreCountedAtTheirLargestAnswer) {
     monitor.Do([&] { waiting.emplace_back(worker, std::move(done)); });
   };
   RawSocket socket(port());
-  socket.Send(Times(20, Get("large")));
+  socket.Send(Times(20, GetRequest("large")));
   std::size_t answered = 0;
   while (answered < 20) {
     ASSERT_TRUE(monitor.Wait([&] { return !waiting.empty(); }));
@@ -55,7 +55,7 @@ TEST_F(HttpMemoryTest, AClientThatDoesNotReadIsReadNoFurther) {
     runtime_.executor(worker).Post([done = std::move(done)] { done(Value("large")); });
   };
   RawSocket slow(port(), 4096);
-  slow.Send(Times(200, Get("large")));
+  slow.Send(Times(200, GetRequest("large")));
   // The kernel takes some; what the node holds beyond is bounded, and all arrives in the end.
   std::size_t taken = 0;
   for (; taken < 200; ++taken) {
@@ -77,7 +77,7 @@ TEST_F(HttpMemoryTest, AWorkerThatHoldsTooMuchRefusesLargeAnswersAndGivesSmallOn
   for (int i = 0; i < 64 && answer.status != 429; ++i) {
     for (int worker = 0; worker < 2; ++worker) {  // connections go to the workers in turn
       slow.push_back(std::make_unique<RawSocket>(port(), 4096));
-      slow.back()->Send(Times(16, Get("large")));
+      slow.back()->Send(Times(16, GetRequest("large")));
     }
     answer = Ask("GET", "/v1/kv/large");
   }

@@ -22,7 +22,7 @@ using consensus::Config;
 using consensus::DecreeKind;
 using consensus::Member;
 
-constexpr ShardId kShard{0};
+constexpr ShardId kMoved{0};
 
 class World {
  public:
@@ -38,7 +38,7 @@ class World {
     started_ = Epoch{1};
     leader_ = config_.voters[0].id;
     StartMove start;
-    start.shard = kShard;
+    start.shard = kMoved;
     start.epoch = Epoch{1};
     start.source = fill ? ReplicaId{} : ReplicaId{1};
     start.to = NodeId{5};
@@ -63,12 +63,12 @@ class World {
     if (move().stage == Stage::kDone) {
       EXPECT_TRUE(config_.Find(move().target.replica));
       EXPECT_FALSE(config_.Find(move().source.replica));
-      EXPECT_EQ(cluster_.state.Shard(kShard)->entry.epoch, config_.epoch);
+      EXPECT_EQ(cluster_.state.Shard(kMoved)->entry.epoch, config_.epoch);
     } else {
       EXPECT_FALSE(config_.Find(move().target.replica));
       EXPECT_EQ(config_.epoch, Epoch{1});
     }
-    EXPECT_FALSE(cluster_.state.Shard(kShard)->active_move);
+    EXPECT_FALSE(cluster_.state.Shard(kMoved)->active_move);
   }
 
  private:

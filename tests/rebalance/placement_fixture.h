@@ -13,6 +13,8 @@
 
 namespace decree::rebalance {
 
+inline constexpr std::uint64_t kMiB = std::uint64_t{1} << 20;
+
 inline NodeRecord MakeNode(std::uint64_t incarnation, std::size_t disks = 1,
                            std::string zone = {}) {
   NodeRecord node;

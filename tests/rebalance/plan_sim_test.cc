@@ -3,11 +3,11 @@
 #include <gtest/gtest.h>
 
 #include "tests/base/scale.h"
+#include "tests/rebalance/placement_fixture.h"
 
 namespace decree::rebalance {
 namespace {
 
-constexpr std::uint64_t kMiB = std::uint64_t{1} << 20;
 constexpr std::uint64_t kTiB = std::uint64_t{1} << 40;
 
 NodeShape Node(std::string zone = {}) { return {std::move(zone), {kTiB}}; }

@@ -12,11 +12,11 @@
 
 #include "rebalance/move/move_members.h"
 #include "rebalance/tools/plan_sim.h"
+#include "tests/rebalance/placement_fixture.h"
 
 namespace decree::rebalance {
 namespace {
 
-constexpr std::uint64_t kMiB = std::uint64_t{1} << 20;
 constexpr std::uint64_t kGiB = std::uint64_t{1} << 30;
 
 enum class Kind {

@@ -7,8 +7,6 @@ namespace {
 
 using ::testing::HasSubstr;
 
-constexpr std::uint64_t kMiB = std::uint64_t{1} << 20;
-
 std::vector<PlannedMove> StartNow(PlannedCluster& cluster) {
   return StartableNow(cluster.Look(), cluster.MakeIt()).start;
 }

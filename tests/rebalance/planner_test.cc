@@ -5,8 +5,6 @@
 namespace decree::rebalance {
 namespace {
 
-constexpr std::uint64_t kMiB = std::uint64_t{1} << 20;
-
 TEST(PlannerTest, ALoneNodeHasNothingToDo) {
   PlannedCluster cluster;
   EXPECT_TRUE(cluster.MakeIt().moves.empty());

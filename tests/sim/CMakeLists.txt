@@ -8,6 +8,8 @@ list(FILTER sim_sources EXCLUDE REGEX "/(main|[^/]*_test|libc_ban|sim_f[^/]*|roc
 list(APPEND sim_sources ${DECREE_SOURCE_DIR}/tests/consensus/describe.cc)
 decree_library(decree_sim_world COLD ${sim_sources}
   DEPS decree_node_core decree_sim_fs decree_linearizability Boost::json)
+target_compile_options(decree_sim_world PRIVATE  # as in tests/support
+  $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
 decree_program(decree-sim COLD runner/main.cc DEPS decree_sim_world decree_planted_bugs
   CLI11::CLI11)
 file(GLOB_RECURSE test_sources CONFIGURE_DEPENDS *_test.cc)

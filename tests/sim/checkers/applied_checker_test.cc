@@ -10,11 +10,11 @@ namespace {
 
 using consensus::ChosenDecree;
 
-constexpr ShardId kShard{1};
+constexpr ShardId kGroup{1};
 
 // One replica with rows of its own; what it does can be spoiled before the checker sees it.
 struct Copy {
-  explicit Copy(std::uint64_t id) : key{kShard, ReplicaId{id}} {
+  explicit Copy(std::uint64_t id) : key{kGroup, ReplicaId{id}} {
     engine = *disk.OpenRows(key);
     machine = *store::KvMachine::Open(*engine, {});
   }
@@ -60,7 +60,7 @@ class AppliedCheckerTest : public testing::Test {
   }
   static OperationResult Ok(std::uint64_t version) {
     OperationResult result;
-    result.shard = kShard;
+    result.shard = kGroup;
     result.command.version = version;
     return result;
   }
@@ -209,7 +209,7 @@ TEST_F(AppliedCheckerTest, EveryOperationOfABatchIsAWriteOfItsOwn) {
   called.ops = batch.ops;
   checker_.Called(called);
   OperationResult result;
-  result.shard = kShard;
+  result.shard = kGroup;
   result.command = Apply(one_, At(1, {batch})).back().results.back();
   checker_.Answered(called, result, chosen);
   EXPECT_TRUE(world_.failures().empty());
