@@ -960,13 +960,13 @@ components:
       in: header
       description: >-
         A client-chosen key of 1 to 255 bytes, or that of Python's `OutcomeUnknown`.
-        It is scoped to the method and path. For one hour,
-        repeating the request with the same key returns the first response without executing it
-        again. A failed condition is remembered; 429, 503 and 504 are not. Reusing the key for a
+        It is scoped to the method and path. For one hour, repeating the request with the same key
+        returns the first response without executing it again. A failed condition is remembered;
+        429, 503 and 504 are not. Reusing the key for a
         different request returns 422. A shard that cannot store more idempotency keys returns 429.
         Under `/v1/admin/`, only the last 1,000 successful responses of up to 16 KiB are remembered;
         a rejected request is evaluated again, and one that returned 504 may execute again.
-      schema: {type: string, minLength: 1, maxLength: 255}
+      schema: {type: string, minLength: 1, maxLength: 256}
     ifNoneMatchRead: {name: If-None-Match, in: header, description: Return 304 if this is the current version, schema: {type: string}}
     session:
       name: session
@@ -1495,7 +1495,7 @@ components:
         drain: {$ref: '#/components/schemas/Switch'}
         replicas: {type: integer, minimum: 1, maximum: 5, description: 'Replication factor; if it is even, one replica is a learner'}
         threshold_percent: {type: integer, minimum: 1, maximum: 100}
-        disk_high_percent: {type: integer, minimum: 10, maximum: 100, description: 'Replicas leave a disk above this while others have room. Until it is set, 10 GiB free is enough. Below format level 5 it is absent, setting it returns 422, and 90 applies'}
+        disk_high_percent: {type: integer, minimum: 0, maximum: 100, description: 'Replicas leave a disk above this while others have room. It is at least 10. Until it is set, 10 GiB free is enough, and from format level 6, setting 0 restores that. Below format level 5 it is absent, setting it returns 422, and 90 applies'}
         move_rate_bytes_per_s: {type: integer, minimum: 1024, maximum: 1099511627776}
         moves_per_disk: {type: integer, minimum: 1, maximum: 64, description: 'Maximum concurrent moves per disk in each direction. A shard under 64 MiB counts as a fraction of a move, at least 1/16'}
         dead_node_delay_s: {type: integer, minimum: 1}

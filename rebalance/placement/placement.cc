@@ -316,7 +316,10 @@ CommandResult PlacementState::On(const ChangeLevel3Settings& change, const Momen
 }
 
 CommandResult PlacementState::On(const ChangeLevel5Settings& change, const Moment& now) {
-  const std::uint32_t mark = change.disk_high_percent.value_or(settings_.disk_high_percent);
+  const bool resets = change.disk_high_percent == 0U && format_level_ >= kFormatLevel6;
+  const std::uint32_t mark = resets
+                                 ? Settings().disk_high_percent
+                                 : change.disk_high_percent.value_or(settings_.disk_high_percent);
   if (mark < kMinDiskHighPercent || mark > 100) {
     return Refuse(Errc::kInvalidArgument, "disk_high_percent must be from 10 to 100");
   }
@@ -325,7 +328,7 @@ CommandResult PlacementState::On(const ChangeLevel5Settings& change, const Momen
   // Release 0.5.0 writes the row in any case, and all replicas must have the same rows.
   if (change.disk_high_percent || format_level_ < kFormatLevel6) {
     settings_.disk_high_percent = mark;
-    settings_.disk_high_percent_is_set = true;
+    settings_.disk_high_percent_is_set = !resets;
     TouchDiskHighMark();
   }
   if (change.follower_reads) SetFollowerReads(*change.follower_reads);

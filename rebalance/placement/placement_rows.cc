@@ -150,6 +150,7 @@ std::optional<std::string> PlacementState::EncodeRow(const std::string& key) con
     case 'e':
       return Encode(settings_.follower_reads);
     case 'h':
+      if (!settings_.disk_high_percent_is_set) return std::nullopt;
       return Encode(settings_.disk_high_percent);
     case 'q': {
       const NodeId node{static_cast<std::uint32_t>(FromBigEndian(id.substr(0, 4)))};

@@ -12,9 +12,9 @@ namespace decree {
 
 Status CheckNamedFiles(const net::ServerOptions& options, std::vector<std::string>& warnings) {
   for (const std::string& directory : options.dirs) {
-    std::error_code absent;
-    if (std::filesystem::is_regular_file(directory, absent)) {
-      return Error(Errc::kInvalidArgument, "data '" + directory + "' is a file, not a directory");
+    std::error_code error;
+    if (std::filesystem::is_regular_file(directory, error) || error == std::errc::not_a_directory) {
+      return Error(Errc::kInvalidArgument, "data '" + directory + "' is not a directory");
     }
   }
   const auto if_readable = [&warnings](const std::string& setting, const std::string& path) {

@@ -60,4 +60,14 @@ def test_a_drain_says_what_it_waits_for(cluster):
     first.set(drain="off", rebalance="off")
     cluster.join()
     _expect_reason(cluster, 500, ("--endpoints", f"127.0.0.1:{first.rpc}", "--timeout", "20s",
-                                  "node", "drain", "1", "--wait"), " off")
+                                  "node", "drain", "1", "--wait"), "drain is disabled")
+
+
+def test_a_mark_can_be_reset_from_level_6(cluster):
+    node = cluster.first(1, "--format-level", "5")
+    node.set(disk_high_percent=50)
+    for status, mark in ((2, 50), (0, 90)):
+        done = cluster.cli("--timeout", "20s", "rebalance", "set", "disk_high_percent", "0")
+        found = done.returncode, node.get_json("/v1/admin/settings")["disk_high_percent"]
+        expect(found == (status, mark), f"{found}: {done}")
+        cluster.cli("--timeout", "20s", "upgrade", "finalize").check_returncode()

@@ -35,7 +35,8 @@ def test_check_config_loads_the_files_that_exist(cluster):
         check({flag: absent}, 0, f"warning: cannot check {flag[2:]} '{absent}'")
         check({**dict.fromkeys(good, absent), flag: invalid}, 2, invalid)
     check({"--tls-key": other["--tls-key"]}, 2, "private key")
-    check({"--data": invalid}, 2, "not a directory")
+    for data in (invalid, f"{invalid}/below"):
+        check({"--data": data}, 2, "not a directory")
     expect(not os.path.exists(cluster.path("data")), "the check created the data directory")
 
 

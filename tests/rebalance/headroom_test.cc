@@ -51,6 +51,9 @@ TEST_F(HeadroomTest, OnlyAMarkThatWasSetHoldsForAnySize) {
   EXPECT_EQ(MovesTo(4), 0);
   EXPECT_EQ(PlacementState::FromRows({rows.begin(), rows.end()}).value().settings(),
             state.settings());
+  Do(ChangeLevel5Settings{0});
+  EXPECT_GT(MovesTo(4), 0);
+  EXPECT_FALSE(rows.contains("ph"));
 }
 
 TEST_F(HeadroomTest, MissingReplicasGoAboveTheMarkButLeaveTheReserve) {

@@ -198,6 +198,8 @@ Result<rebalance::PlacementChange> ReadSettings(const json::object& patch,
       const Result<rebalance::MoveVerify> verify = ReadMoveVerify(value, state.format_level());
       if (!verify) return verify.error();
       change.move_verify = *verify;
+    } else if (name == "disk_high_percent" && value == 0 && state.format_level() >= kFormatLevel6) {
+      high = 0;
     } else if (name == "disk_high_percent") {
       Status read = ReadNumber<std::uint32_t>(name, value, rebalance::kMinDiskHighPercent, 100,
                                               &high);
