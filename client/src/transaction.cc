@@ -241,28 +241,27 @@ std::optional<Status> Transaction::RunOnce(const Function& function) {
     returned = function(*this);
   } catch (...) {
     thrown = std::current_exception();
-    // The cancellation of a thread cannot be stored, and a failed read cannot be validated.
-    if (!thrown || !read_status_) throw;
+    if (!thrown) throw;  // the thread is being cancelled
   }
-  if (!read_status_) return read_status_;
-  if (thrown || !returned) writes_.clear();
-  const auto pass_on = [&] {
+  const auto end_with = [&thrown](Status status) {
     if (thrown) std::rethrow_exception(thrown);
-    return returned;
+    return status;
   };
+  if (!read_status_) return end_with(read_status_);
+  if (thrown || !returned) writes_.clear();
   const WriteBatch batch = ToBatch();
-  if (batch.empty()) return pass_on();
+  if (batch.empty()) return end_with(returned);
   if (batch.size() > kMaxBatchOps) {
-    return Status(Error(Errc::kInvalidArgument,
-                        "the transaction reads or writes " + std::to_string(batch.size()) +
-                            (range_tokens_.empty() ? " keys" : " keys and ranges") +
-                            "; the limit is " + std::to_string(kMaxBatchOps) +
-                            ", so divide it into several transactions"));
+    return end_with(Error(Errc::kInvalidArgument,
+                          "the transaction reads or writes " + std::to_string(batch.size()) +
+                              (range_tokens_.empty() ? " keys" : " keys and ranges") +
+                              "; the limit is " + std::to_string(kMaxBatchOps) +
+                              ", so divide it into several transactions"));
   }
   const auto committed = client_.Batch(batch, {.timeout = TimeLeft(), .retry = retry_});
-  if (committed) return pass_on();
+  if (committed) return end_with(returned);
   if (committed.error() == Errc::kPreconditionFailed) return std::nullopt;
-  return Status(FailedTo("commit", committed.error(), RanOutOfTime(committed.error())));
+  return end_with(FailedTo("commit", committed.error(), RanOutOfTime(committed.error())));
 }
 
 Status Transaction::Run(const Client& client, const Function& function,

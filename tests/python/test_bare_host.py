@@ -68,15 +68,31 @@ def test_another_program_gets_no_token_and_is_passed_over(cluster):
     equal(seen, {None})
 
 
-def test_a_proxy_gets_the_password_that_it_asks_for(cluster):
+def test_a_proxy_gets_the_credentials_that_it_demands_unless_a_node_answers(cluster):
     def handle(request):
-        if request.headers["Authorization"] == "Basic YTpi":
+        seen.append(request.headers["Authorization"])
+        if seen[-1] == wanted:
             return request.relay(node)
-        request.wfile.write(b"HTTP/1.0 401 Unauthorized\r\nWWW-Authenticate: Basic\r\n\r\n")
+        request.wfile.write(f"HTTP/1.0 401\r\nWWW-Authenticate: {wanted[:6]}\r\n\r\n".encode())
+
+    node, closed, seen = cluster.first(1), SimpleNamespace(http=cluster.free_port()), []
+    with proxy(handle) as front:
+        for wanted, host in (("Basic YTpi", "a:b@127.0.0.1"), ("Bearer t", "127.0.0.1")):
+            with bare(closed, front, host, token="t") as db:
+                equal(db.add(wanted), 1)
+        seen.clear()
+        for ports in ((node, front), (front, node)):
+            with bare(*ports, token="t") as db, mock.patch("decree._delivery._FIRST_ATTEMPT_S", 60):
+                equal((db.count(), set(seen)), (2, {None}))
+
+
+def test_a_proxy_that_passes_only_some_keys(cluster):
+    def handle(request):
+        request.relay(node) if request.path.startswith("/v1/kv/app") else request.respond(403, b"")
 
     node, closed = cluster.first(1), SimpleNamespace(http=cluster.free_port())
-    with proxy(handle) as front, bare(closed, front, "a:b@127.0.0.1") as db:
-        equal(db.add("n"), 1)
+    with proxy(handle) as front, bare(closed, front) as writer, bare(closed, front) as reader:
+        equal(writer.put("app", "v"), reader.get("app").version)
 
 
 def test_tls_passes_over_a_plain_default_port(cluster):

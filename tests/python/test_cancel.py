@@ -213,7 +213,7 @@ def test_stalled_calls_do_not_block_the_others(_):
             stalled.cancel()
 
     with proxy(lambda request: "stalled" in request.path or request.respond(200, b"v", '"1"')) \
-            as server, mock.patch("decree._io.MAX_CALLS", 1):
+            as server, mock.patch.multiple("decree._io", MAX_CALLS=1, _MAX_CONNECTIONS=1):
         asyncio.run(main())
 
 

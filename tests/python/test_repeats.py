@@ -56,6 +56,9 @@ def test_as_an_idempotency_key_over_http(cluster):
                        {"op": "put", "key": "{one}p", "value": "v"}, {"op": "get", "key": "{one}g"}]
                 equal(repeat("POST", "batch", json.dumps({"ops": ops})), status)
             equal({direct.get(name).text for name in names}, {"-2"})
+        key = key_of_lost(node, lambda db: db.batch(
+            op.Op({"op": "check_range", "token": ""}), op.delete("k")), arrives=False)
+        equal(repeat("POST", "batch", '{"ops":[{"op":"delete","key":"k"}]}'), 422)
 
 
 def test_after_more_short_lived_clients_than_a_shard_has_sessions(cluster):

@@ -35,6 +35,7 @@ class Request(Generic[T]):
     session: str = ""  # Query parameters.
     idempotency_key: str | None = None
     urgent: bool = False  # However short its timeout, a silent node may take only a part of it.
+    precedes: str = ""  # The path of the write for which this opens a session.
 
 
 @dataclass
@@ -60,7 +61,7 @@ def attempt(request: Request[T], endpoint: Endpoint, identity: Identity, timeout
     connection, sent = None, False
     try:
         if len(endpoint.ports) > 1:
-            yield from choose_port(endpoint, connect_s)
+            yield from choose_port(endpoint, request.precedes or request.path, connect_s)
         connection = yield from identity.connect(endpoint, connect_s)
         connection.silence_s, sent, headers = response_s, True, request.headers + identity.header()
         if request.idempotency_key is not None:

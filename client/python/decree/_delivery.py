@@ -84,7 +84,7 @@ class Delivery:
             return (yield from self._repeat(request, repeated, deadline))
         while True:
             # Also for a write that uses no session, this first learns which cluster may run it.
-            ticket = yield from self._begin(sessions, deadline, request.urgent)
+            ticket = yield from self._begin(sessions, deadline, request)
             if key is not None or not request.remembered or not ticket:
                 break
             request.session = ticket.query()
@@ -109,14 +109,16 @@ class Delivery:
             request.idempotency_key = str(uuid.uuid4())
         return (yield from self._retry(request, deadline))
 
-    def _begin(self, sessions: Sessions, deadline: float, urgent: bool) -> Steps[Ticket | None]:
+    def _begin(self, sessions: Sessions, deadline: float,
+               write: Request[T]) -> Steps[Ticket | None]:
         while True:
             try:
                 return sessions.begin()
             except LookupError:
                 pass
             try:
-                request = dataclasses.replace(_OPEN_SESSION, urgent=urgent)
+                request = dataclasses.replace(_OPEN_SESSION, urgent=write.urgent,
+                                              precedes=write.path)
                 sessions.offer((yield from self._retry(request, deadline)))
             except Refused as error:
                 if error.status in (None, 401, 421):

@@ -15,7 +15,7 @@ from ._steps import Steps, Wait
 T = TypeVar("T")
 
 MAX_CALLS = 128  # That an asyncio client starts together. Each needs a connection.
-_STALLED_S = 1.0  # After this, a call no longer counts, so a failed shard cannot block the others.
+_STALLED_S = 1.0  # After this, a call no longer counts, so others start beside a failed shard.
 _MAX_CONNECTIONS = 256  # Of all its calls, also the stalled ones.
 _POLL_S = 0.05
 
@@ -91,8 +91,19 @@ class AsyncIo:
                     raise Unavailable(f"all {_MAX_CONNECTIONS} connections of the client stayed "
                                       "busy until the timeout; nothing was sent", "unavailable")
             stalled = loop.call_later(_STALLED_S, starts.leave, start)
-            return await self.run(steps)
+            while True:
+                if (wait := next(steps)).sock:
+                    await _suspend(wait)
+                    continue
+                # Between its attempts, a stalled call leaves its connection to the waiting ones.
+                connections.leave(connection)
+                await _suspend(wait)
+                connection = connections.join()
+                await _woken(connection, deadline - time.monotonic())
+        except StopIteration as returned:
+            return cast(T, returned.value)
         finally:
+            steps.close()
             if connection:
                 connections.leave(connection)
             starts.leave(start)

@@ -1,7 +1,8 @@
 """Finds the port of a bare host name.
 
 Release 0.4.0 used the scheme's port, and 0.5.0 preferred Decree's own. Either may belong to another
-program, so both are first asked without the token.
+program, so both are first asked without the token. Only a proxy that demands it, in the one place
+where both releases would have sent it, gets it before Decree has answered.
 """
 import contextlib
 import math
@@ -13,22 +14,27 @@ from ._http import Response
 from ._identity import WrongCluster
 from ._steps import Steps
 
-# A node refuses the empty key without asking a shard, and any proxy for data passes this route.
+# A node refuses the empty key without asking a shard, and most proxies pass this route.
 _PROBE = "/v1/kv/"
 _MAX_BODY_BYTES = 1 << 20
 _MIN_ACCEPT_S = 0.1
 
 
-def choose_port(endpoint: Endpoint, timeout_s: float) -> Steps[None]:
-    """Leaves the endpoint with one port. Raises OSError if Decree answers at none."""
+def choose_port(endpoint: Endpoint, path: str, timeout_s: float) -> Steps[None]:
+    """Leaves the endpoint with one port. Raises OSError if Decree answers at none.
+
+    `path` is that of the caller's request, for a proxy that passes only some keys.
+    """
     ports, accept_s, until = endpoint.ports, math.inf, time.monotonic() + timeout_s
     clusters: dict[int, str] = {}
     errors: dict[int, OSError] = {}
     for tried, port in enumerate(ports):
         began = time.monotonic()
+        share_s = max(until - began, timeout_s / 2) / (len(ports) - tried)
+        # Nodes take no password, so one in the address is meant for a proxy.
+        may_log_in = endpoint.has_password or (port == ports[-1] and not clusters)
         try:
-            clusters[port] = yield from _probe(
-                endpoint, port, max(until - began, timeout_s / 2) / (len(ports) - tried), accept_s)
+            clusters[port] = yield from _probe(endpoint, port, path, may_log_in, share_s, accept_s)
             # The host's distance is now known, so a firewall at the other port costs little time.
             accept_s = _MIN_ACCEPT_S + 2 * (time.monotonic() - began)
         except OSError as error:
@@ -46,21 +52,29 @@ def choose_port(endpoint: Endpoint, timeout_s: float) -> Steps[None]:
         endpoint.ports = [chosen]
 
 
-def _probe(endpoint: Endpoint, port: int, timeout_s: float, accept_s: float) -> Steps[str]:
+def _probe(endpoint: Endpoint, port: int, path: str, may_log_in: bool, timeout_s: float,
+           accept_s: float) -> Steps[str]:
     """Returns the cluster, or "" if the node does not name it."""
-    request = endpoint.encode("GET", _PROBE, anonymous=True)
-    response = yield from _ask(endpoint, port, request, timeout_s, accept_s)
-    challenge = response.headers.get("www-authenticate", "")
-    if endpoint.has_password and challenge.lower().startswith("basic"):
-        # Nodes take no password, so the one in the address is meant for this proxy.
-        response = yield from _ask(endpoint, port, endpoint.encode("GET", _PROBE), timeout_s)
+    scheme = "basic" if endpoint.has_password else "bearer"
+    for target in (_PROBE, f"{path}?probe=1"):  # A node refuses the unknown parameter too.
+        request = endpoint.encode("GET", target, anonymous=True)
+        response = yield from _ask(endpoint, port, request, timeout_s, accept_s)
+        if _cluster_in(response) is None and may_log_in and \
+                response.headers.get("www-authenticate", "").lower().startswith(scheme):
+            response = yield from _ask(endpoint, port, endpoint.encode("GET", target), timeout_s)
+        if (cluster := _cluster_in(response)) is not None:
+            return cluster
+    raise OSError(f"HTTP {response.status} did not come from Decree; if that is its proxy, add the "
+                  "port to the endpoint")
+
+
+def _cluster_in(response: Response) -> str | None:
     if cluster := response.headers.get("decree-cluster"):
         return cluster
     with contextlib.suppress(ValueError, LookupError, TypeError):
         if response.json()["outcome"] == "not_applied":
             return ""
-    raise OSError(f"HTTP {response.status} did not come from Decree; if a proxy there needs the "
-                  "token, add the port to the endpoint")
+    return None
 
 
 def _require_one_cluster(endpoint: Endpoint, clusters: dict[int, str],

@@ -49,9 +49,9 @@ def _content(request: Request[Any]) -> Iterator[bytes]:
         yield from (unquote_to_bytes(request.path.removeprefix("/v1/kv/")), body)
         return
     for op in json.loads(body)["ops"]:
+        yield _field(op, "op")
         if op["op"] != "check_range":
-            yield from (_field(op, "op"), _field(op, "key"),
-                        _field(op, "delta" if op["op"] == "add" else "value"))
+            yield from (_field(op, "key"), _field(op, "delta" if op["op"] == "add" else "value"))
 
 
 def _field(op: Json, name: str) -> bytes:

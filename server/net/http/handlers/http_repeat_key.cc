@@ -28,8 +28,8 @@ std::string ContentHashOf(const Operation& write) {
     add(write.value);
   }
   for (const BatchOp& op : write.ops) {
-    if (IsRange(op.kind)) continue;
     add(TraitsOf(op.kind).name);
+    if (IsRange(op.kind)) continue;
     add(op.key);
     add(op.value);
   }
