@@ -18,14 +18,14 @@ constexpr std::size_t kUsualBuffer = std::size_t{128} << 10;  // a busy one read
 constexpr std::size_t kLargestBuffer = kFrameHeaderBytes + kMaxFramePayload;
 constexpr std::size_t kKeptWriteBuffer = std::size_t{1} << 20;
 
+}  // namespace
+
 // Compares texts because a node has two copies of Asio's error categories: server/net compiles one,
 // and this library takes the other from the headers.
 bool IsEndOfStream(const Wire::ErrorCode& error) {
   return error.message() == Wire::ErrorCode(asio::error::eof).message() ||
          error.message() == Wire::ErrorCode(asio::ssl::error::stream_truncated).message();
 }
-
-}  // namespace
 
 void TuneSocket(tcp::socket& socket, Duration user_timeout) {
   boost::system::error_code ignored;

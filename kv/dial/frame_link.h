@@ -79,5 +79,7 @@ class FrameLink : public std::enable_shared_from_this<FrameLink> {
 
 // Small writes must not wait, and whoever acknowledges nothing for so long is taken for gone.
 void TuneSocket(Wire::Socket& socket, Duration user_timeout = 5s);
+// Use it instead of comparing with eof, whose result depends on the link order.
+bool IsEndOfStream(const Wire::ErrorCode& error);
 
 }  // namespace decree

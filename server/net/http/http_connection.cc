@@ -472,7 +472,7 @@ void HttpConnection::OnRead(boost::system::error_code error, std::size_t size) {
   if (error) {
     // A client that finished sending still gets its answers; one that vanished does not.
     // Nobody listens to a stream any more who has closed his side.
-    if (error != asio::error::eof || phase_ == Phase::kLingering || stream_) return Close();
+    if (!IsEndOfStream(error) || phase_ == Phase::kLingering || stream_) return Close();
     peer_done_ = true;
     if (HasLongRequest()) WatchForReset();
     return Pump();
