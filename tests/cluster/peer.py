@@ -34,7 +34,7 @@ def _frame(kind, payload):
 
 def claim(connection, cluster_id):
     """Says that another cluster has a member at this address, and waits to be disconnected."""
-    connection.sendall(_frame(_CLAIM, b"") + _frame(_HELLO, _numbers(5, 1, cluster_id, 2)))
+    connection.sendall(_frame(_CLAIM, b"") + _frame(_HELLO, _numbers(6, 1, cluster_id, 2)))
     with contextlib.suppress(OSError):
         while connection.recv(4096):
             pass
@@ -47,7 +47,7 @@ class Peer:
         self.name = name
         self.socket = socket.create_connection((node.host, node.rpc), timeout=20)
         self.file = self.socket.makefile("rb")
-        newest, oldest = 5, 1
+        newest, oldest = 6, 1
         self._send(_HELLO, _numbers(newest, oldest, cluster_id, name))
         self._receive()
 

@@ -30,7 +30,7 @@ def test_check_config_loads_the_files_that_exist(cluster):
         expect(found[0] == status and words in found[1], f"{changes}: {found}")
         return found[1]
 
-    expect("warning" not in check({}, 0, "is valid"), "a warning about valid files")
+    expect("cannot check" not in check({}, 0, "is valid"), "a warning about valid files")
     for flag in (*good, "--auth-file"):
         check({flag: absent}, 0, f"warning: cannot check {flag[2:]} '{absent}'")
         check({**dict.fromkeys(good, absent), flag: invalid}, 2, invalid)

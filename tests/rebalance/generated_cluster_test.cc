@@ -91,7 +91,7 @@ TEST(GeneratedClusterTest, TheCheckerFindsWhatIsLeftUndone) {
     ReplicasMovedUntilRest(model);
     EXPECT_EQ(FindLayoutFault(model.truth).value_or(""), "");
   };
-  model.truth.foreign_bytes[{100}] = 0.9 * 0x1p40 - 2.5e8;
+  model.truth.foreign_bytes[{100}] = 0x1p40 - 10 * 0x1p30 - 2.5e8;
   EXPECT_EQ(HasFewestHighDisks(model.truth), false);
   expect_fault_until_rest("a move would relieve");
   EXPECT_EQ(HasFewestHighDisks(model.truth), true);

@@ -253,12 +253,18 @@ class Telling {
   void CheckRoom(const SettleReport& report,
                  const std::map<Incarnation, std::uint64_t>& before) const {
     const auto after = BytesOfDisks();
-    const auto most = 0.85 * static_cast<double>(story_.disk_bytes);
+    std::set<Incarnation> got_missing_replica;
+    for (const PlannedMove& move : report.moves) {
+      if (move.start.cause == MoveCause::kFill || move.start.cause == MoveCause::kRepair)
+        got_missing_replica.insert(move.start.to_disk);
+    }
     for (const PlannedMove& move : report.moves) {
       if (move.from_disk == move.start.to_disk || move.bytes == 0) continue;
       const std::uint64_t now = after.at(move.start.to_disk);
       const auto then = before.find(move.start.to_disk);
       const bool fuller = then == before.end() || now > then->second;
+      const double most = (got_missing_replica.contains(move.start.to_disk) ? 0.93 : 0.85) *
+                          static_cast<double>(story_.disk_bytes);
       RC_ASSERT(!fuller || static_cast<double>(now) <= most);
     }
   }

@@ -144,6 +144,7 @@ TEST_F(ZoneRejectsTest, CopiesThatShareAZoneNameTheVoterTheyWaitFor) {
 }
 
 TEST_F(ZoneRejectsTest, CopiesThatShareAZoneSayWhatIsInTheWay) {
+  cluster_.Do(ChangeLevel5Settings{90});
   cluster_.Join(4, 1, "c");
   cluster_.Look().disk_used_bytes[Incarnation{400}] = (std::uint64_t{1} << 40) * 9 / 10;
   const Plan plan = cluster_.MakeIt();
@@ -175,8 +176,8 @@ TEST(WhyNotTest, NoTargetSaysWhatTheNearestDiskLacks) {
     const RejectedMove* no = Rejected(plan, "no_target", ShardId{0});
     return no ? no->reason : std::string();
   };
-  cluster.Look().disk_used_bytes[Incarnation{200}] = (std::uint64_t{1} << 40) * 9 / 10;
-  EXPECT_THAT(why(), HasSubstr("disk 0 of node 2 would be 90 % full, the limit is 85 %"));
+  cluster.Look().disk_used_bytes[Incarnation{200}] = (std::uint64_t{1} << 40) * 995 / 1000;
+  EXPECT_THAT(why(), HasSubstr("disk 0 of node 2 would be 99.50 % full, the limit is 99.32 %"));
   cluster.view.disk_used_bytes.clear();
   cluster.view.alive[NodeId{2}] = false;
   EXPECT_THAT(why(), HasSubstr("node 2 does not report"));

@@ -206,12 +206,12 @@ TEST(PlannerTest, ZonesAreKeptApartWherePossible) {
   }
 }
 
-TEST(PlannerTest, ADiskIsNeverFilledAbove85Percent) {
+TEST(PlannerTest, MissingReplicasFillADiskOnlyToTheirLimit) {
   PlannedCluster cluster(16);
   cluster.Join(2);
   const std::uint64_t capacity = cluster.state.Node(NodeId{2})->disks[0].capacity_bytes;
   cluster.view.disk_used_bytes[Incarnation{200}] =
-      static_cast<std::uint64_t>(static_cast<double>(capacity) * 0.85) - 5 * kMiB;
+      capacity - 7 * 1024 * kMiB - 6 * kMiB;  // one is for the reserve
   const Plan plan = cluster.MakeIt();
   EXPECT_EQ(plan.moves.size(), 6u) << "five shards of a MiB and the empty placement group";
   ASSERT_FALSE(plan.rejected.empty());
@@ -453,6 +453,7 @@ TEST(PlannerTest, AMissingDiskIsAwaitedBeforeItsCopiesAreReplaced) {
 
 TEST(DrainObstacleTest, ADrainForWhichNoDiskHasRoomIsToldSo) {
   PlannedCluster cluster(8);
+  cluster.Do(ChangeLevel5Settings{90});
   for (const std::uint64_t node : {2, 3, 4}) cluster.Join(node);
   cluster.Settle();
   cluster.Look().also_draining = NodeId{4};

@@ -262,10 +262,10 @@ TEST_F(AdminServiceTest, AMoveGoesToTheEmptiestDiskAndToNoneThatItWouldFill) {
     report.disks[1].used_bytes = static_cast<std::uint64_t>(second_full * size);
     leader_.OnReport(report);
   };
-  say(0.9, 0.99);
+  say(0.99, 0.999);
   const AdminResponse full = Ask("POST", "moves", R"({"shard":0,"from":1,"to":2})");
   ExpectProblem(full, 422, "impossible");
-  EXPECT_THAT(full.body, ::testing::HasSubstr("would be 90 % full"));
+  EXPECT_THAT(full.body, ::testing::HasSubstr("would be 99.00 % full"));
   say(0.8, 0.1);
   EXPECT_EQ(Ask("POST", "moves", R"({"shard":0,"from":1,"to":2})").status, 202u);
   EXPECT_EQ(world_.state()->moves().rbegin()->second.target.disk, second);

@@ -335,8 +335,8 @@ TEST_F(ControlTest, ACreateOnAFailedDiskSaysWhy) {
 TEST_F(ControlTest, ACreateForWhichThereIsNoRoomIsRefused) {
   WorldNode& node = Founder(2);
   const store::DiskSpace space = node.disk(1).space();
-  // The last twentieth is promised to nobody.
-  const std::uint64_t free = space.capacity_bytes - space.capacity_bytes / 20 - space.used_bytes;
+  // The last 5 GiB of a large disk are promised to nobody.
+  const std::uint64_t free = space.capacity_bytes - (std::uint64_t{5} << 30) - space.used_bytes;
   const auto create = [&](ReplicaKey key, std::uint64_t bytes) {
     const CreateReplica order{key, node.disk(1).incarnation(), MoveId{7}, bytes};
     return world_.Ask(node, Method::kCreateReplica, key.shard, Encode(order));
