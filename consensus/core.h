@@ -223,6 +223,7 @@ class Replica::Core {
   // ---- transfer.cc ----
   void OnTransferNow(const Member& from, const TransferNow& m);
   void TransferTick();
+  void RenewBallot();
   void ContinueTransfer();
 
   const ReplicaId self_;

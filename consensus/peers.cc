@@ -49,7 +49,7 @@ void Replica::Core::RefreshPeers() {
 
 void Replica::Core::LeaderTick() {
   TransferTick();
-  if (now_ < lead_.next_heartbeat) return;
+  if (role_ != Role::kLeader || now_ < lead_.next_heartbeat) return;
   // Check-quorum; and a leader that cannot sync is as useless as one that nobody hears.
   if (!Alone() && (!HearsQuorum() || DiskStuck(options_.election_max))) {
     SOMETIMES(consensus_leader_lost_quorum);

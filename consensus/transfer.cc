@@ -34,21 +34,38 @@ void Replica::Core::ContinueTransfer() {
   // The successor waits for no lease, and knows no holder.
   if (!lead_.holders.all().empty() && !DECREE_BUG(TRANSFER_IGNORES_HOLDERS)) return;
   transfer.told = true;
+  // After a slow drain, this leader must not campaign against a target that has only just begun.
+  if (!lead_.lease_over)
+    transfer.deadline = std::max(transfer.deadline, now_ + options_.election_min);
   lead_.lease_over = !DECREE_BUG(LEASE_KEPT_AT_TRANSFER);  // for good, and before the target hears
                                                            // of it: no read is served on it
   Send(transfer.target, TransferNow{lead_.ballot});
 }
 
-// A target that does not take over in an election timeout is given up: this leader goes on.
+// A target that does not take over in an election timeout is given up.
 void Replica::Core::TransferTick() {
   if (!lead_.transfer) return;
   if (now_ >= lead_.transfer->deadline) {
     SOMETIMES(consensus_transfer_given_up);
     lead_.transfer.reset();
     out_.leadership_changed = true;  // proposals are taken again
+    if (DECREE_BUG(LEASE_RESUMED_AFTER_TRANSFER)) lead_.lease_over = false;
+    if (lead_.lease_over && LeasesOn()) RenewBallot();
     return;
   }
   if (now_ >= lead_.next_heartbeat) lead_.transfer->told = false;  // lost messages are said again
+}
+
+// The order to take over may still arrive, so this ballot can never have a lease again. The leader
+// therefore succeeds itself. Without a quorum or a disk it would only disturb the next election.
+void Replica::Core::RenewBallot() {
+  const Ballot released = lead_.ballot;
+  const bool could_win = HearsQuorum() && !DiskStuck(options_.election_max);
+  BecomeFollower();
+  if (!could_win) return;
+  SOMETIMES(consensus_ballot_renewed_after_a_transfer);
+  ReleaseGrant(released);
+  Campaign(released);
 }
 
 // The order counts only in the ballot this replica follows: a late copy of it does nothing.

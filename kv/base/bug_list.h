@@ -72,6 +72,8 @@
       "a read lease counts from the grant's arrival")                                             \
   BUG(READ_LEASE_OUTLASTS_LEADERS, "lease", "consensus/lease.cc",                                 \
       "a read lease lasts longer than the leader's own")                                          \
+  BUG(LEASE_RESUMED_AFTER_TRANSFER, "model", "consensus/transfer.cc",                             \
+      "a leader that gives a transfer up uses leases again in the same ballot")                   \
   BUG(READ_LEASE_IGNORES_DRIFT, "model", "consensus/lease.cc",                                    \
       "a read lease allows for no clock drift")                                                   \
   BUG(READ_LEASE_KEPT_AT_SEAL, "model", "consensus/lease.cc",                                     \
@@ -292,6 +294,8 @@
       "an old client gets no final error from a shard that has split (X23)")                      \
   BUG(OLD_CLIENTS_IGNORED, "test", "rebalance/planner/split_planner.cc",                          \
       "a shard splits although an old client was served (X24)")                                   \
+  BUG(CUT_LINK_NOT_BYPASSED, "test", "server/node/worker/worker.cc",                              \
+      "a node keeps sending requests over a link that it knows to be cut")                        \
   BUG(HOT_TAG_IGNORED, "test", "rebalance/planner/split_planner.cc",                              \
       "a shard splits for the load of one tag (X25)")                                             \
   BUG(MAP_VERSION_BACKWARDS, "placement", "server/node/control/state/map_cache.cc",               \

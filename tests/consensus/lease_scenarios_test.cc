@@ -86,14 +86,15 @@ TEST_F(LeaseScenarioTest, Scenario30_TheOldLeaderComesBackWithoutItsRevokedLease
   c[1].Transfer(c.now(), ReplicaId{2});
   EXPECT_FALSE(c[1].replica().LeaseUntil()) << "given up before the target hears of it";
   EXPECT_FALSE(ReadsLocally(1));
-  c.Advance(600ms);
+  const Ballot revoked = c[1].replica().promised();
+  for (int step = 0; step < 60; ++step) {
+    c.Advance(10ms);
+    ASSERT_FALSE(c[1].replica().promised() == revoked && c[1].replica().LeaseUntil());
+  }
   EXPECT_NE(c.Put(1, "goes on"), Slot{});
   c.Advance(1s);
-  EXPECT_FALSE(c[1].replica().LeaseUntil()) << "for good in this ballot";
-  EXPECT_FALSE(ReadsLocally(1));
-  c.Settle();
-  ASSERT_EQ(c[1].reads.size(), 1u) << "but by a round";
-  EXPECT_TRUE(c[1].reads[0].ok);
+  EXPECT_GT(c[1].replica().promised(), revoked);
+  EXPECT_TRUE(ReadsLocally(1)) << "with the lease of its new ballot";
   c.Restart(2);
   c.Crash(1);
   c.Elect(2);

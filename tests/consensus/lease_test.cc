@@ -140,7 +140,7 @@ TEST_F(HolderTest, ProposingTheSealEndsTheLeaseAndItsRenewalForGood) {
 }
 
 // The lease goes before the order leaves: the target's ballot needs no grantor's patience.
-TEST_F(HolderTest, Scenario30_AGivenUpTransferBringsTheLeaderBackWithoutItsLease) {
+TEST_F(HolderTest, Scenario30_AGivenUpTransferEndsTheBallotAndItsLease) {
   const Heartbeat beat = Beat();
   Grant(2, beat.round);
   Grant(3, beat.round);
@@ -148,18 +148,19 @@ TEST_F(HolderTest, Scenario30_AGivenUpTransferBringsTheLeaderBackWithoutItsLease
   r->Transfer(r.now, ReplicaId{2});
   ASSERT_TRUE(r.Last<TransferNow>());
   EXPECT_FALSE(ReadsAtOnce());
-  for (int i = 0; i < 11; ++i) {  // the target died, replica 3 answers
-    const Heartbeat asks_nothing = Beat();
-    EXPECT_EQ(asks_nothing.lease_ns, 0u);
-    Grant(3, asks_nothing.round);
+  // The target died, and replica 3 answers.
+  for (int i = 0; i < 11 && r->replica().HandingOver(); ++i) {
+    r.Forget();
+    r.Wait(50ms);
+    if (const auto asks_nothing = r.Last<Heartbeat>()) {
+      EXPECT_EQ(asks_nothing->lease_ns, 0u);
+      Grant(3, asks_nothing->round);
+    }
+    EXPECT_FALSE(ReadsAtOnce());
   }
   EXPECT_FALSE(r->replica().HandingOver());
-  ASSERT_TRUE(r.replica().ReadyLeader()) << "it goes on";
-  EXPECT_FALSE(ReadsAtOnce());
-  const auto round = r.Last<Heartbeat>();
-  Grant(3, round->round);
-  ASSERT_FALSE(r->reads.empty());
-  EXPECT_TRUE(r->reads.back().ok) << "read index serves";
+  EXPECT_FALSE(r.replica().ReadyLeader());
+  EXPECT_GT(r.replica().promised(), kOwn) << "it campaigns to succeed itself";
 }
 
 // ---- the grantor: replica 1 follows 2 ----

@@ -9,6 +9,10 @@ std::vector<PlantedCase> WithReadLeases(std::vector<PlantedCase> cases) {
   const auto add = [&](const char* bug, const char* scope) {
     cases.push_back({.bug = bug, .scope = scope, .bound = 60'000, .violation = "a stale holder:"});
   };
+  cases.push_back({.bug = "LEASE_RESUMED_AFTER_TRANSFER",
+                   .scope = "transfer",
+                   .bound = 20'000,
+                   .violation = "INV-11"});
   add("COMMIT_IGNORES_HOLDERS", "holder");
   add("READ_LEASE_IGNORES_FENCE", "holder-release");
   add("READ_LEASE_FROM_GRANT", "holder");

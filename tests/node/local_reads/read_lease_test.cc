@@ -264,5 +264,26 @@ TEST(ReadLeaseDemandTest, FollowsTheRatioOfReadsToWrites) {
   EXPECT_FALSE(demand.Update(now, 0, 5)) << "the reads of an even mix have only finished first";
 }
 
+TEST_F(FollowerReadTest, LeasesReturnAfterATransferToADeadFollower) {
+  HostNode& leader = cluster_.NodeOf(Leader());
+  const Pending transfer = NewPending();
+  for (const auto& [id, node] : cluster_.nodes()) {
+    if (node.get() == &leader || node.get() == &holder_) continue;
+    node->cut_off = true;
+    leader.host->Change({ChangeKind::kTransferLeader,
+                         {},
+                         leader.host->replica().config().epoch,
+                         {node->host->key().replica, id}},
+                        ReplyTo(transfer));
+  }
+  for (int i = 0; i < 150; ++i) {
+    holder_.local_shard(HostCluster::kShard)->Count(ReadPath::kWorker);
+    Pass(10ms);
+  }
+  EXPECT_EQ(transfer->value().code, Errc::kUnavailable);
+  EXPECT_EQ(leader.GetDirectly(Key("a")), "1");
+  EXPECT_EQ(holder_.GetDirectly(Key("a")), "1");
+}
+
 }  // namespace
 }  // namespace decree::node

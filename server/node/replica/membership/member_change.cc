@@ -7,6 +7,8 @@
 #include "server/node/common/node_rpc.h"
 
 namespace decree::node {
+
+constexpr char kNotTakenOver[] = "the target did not take over in time";
 namespace {
 
 consensus::Decree MakeDecree(const ChangeMembers& request) {
@@ -157,12 +159,15 @@ MemberChange::Progress MemberChange::StepTransfer(consensus::Replica& replica, I
   if (!given_up_ && !replica.HandingOver()) given_up_ = now;
   if (now < deadline_) return Progress::kWaiting;
   SOMETIMES(change_of_leader_not_taken);
-  return Finish(replica, Errc::kUnavailable, "the target did not take over in time",
-                PauseUntil(given_up_.value_or(now)));
+  return Finish(replica, Errc::kUnavailable, kNotTakenOver, PauseUntil(given_up_.value_or(now)));
 }
 
 // The first slot that the successor has chosen is its barrier; from then on it takes writes.
 MemberChange::Progress MemberChange::AwaitSuccessor(consensus::Replica& replica, Instant now) {
+  // It has given the transfer up, and takes a new ballot itself.
+  if (replica.role() == consensus::Role::kCandidate || replica.role() == consensus::Role::kLeader) {
+    return Finish(replica, Errc::kUnavailable, kNotTakenOver, PauseUntil(now));
+  }
   if (!std::exchange(stepped_down_, true)) deadline_ = now + election_wait_;
   const bool ready = replica.leader() && replica.chosen() > last_chosen_;
   if (!ready && now < deadline_) return Progress::kWaiting;
