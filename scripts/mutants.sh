@@ -51,6 +51,7 @@ declare -A tests=(
   [RANGE_KEY_EXPIRES]="build-bugs/txn-check range-expiry"
   [FORGOTTEN_SESSION_REOPENED]=${scenario/Split/Session}LateDuplicatesOfEvicted*
   [SPILLED_SESSION_RETURNS_EMPTY]=${scenario/Split/Session}LateDuplicatesOfSpilled*
+  [CUT_LINK_NOT_BYPASSED]=${scenario/Split/Link}RequestsAreRelayed*
   [FOREIGN_KEY_EXPIRES]=${compaction}KeysExpire*
   [FOREIGN_EVENT_KEPT]=$foreign
   [CUT_MISSES_SPLIT]=${compaction}ABackup*

@@ -301,6 +301,10 @@ paths:
           in: query
           description: Also require that this node has caught up and its shards have all their voters
           schema: {type: boolean, default: false}
+        - name: serving
+          in: query
+          description: Also require that this node has reached some shard's quorum within five seconds. Ignored before release 0.6.0
+          schema: {type: boolean, default: false}
         - name: caught_up
           in: query
           description: Also require that this node has caught up and its shards have a quorum. Ignored before release 0.3.0
@@ -1222,7 +1226,8 @@ components:
             properties:
               shard: {$ref: '#/components/schemas/ShardId'}
               move: {$ref: '#/components/schemas/Id'}
-              kind: {type: string, description: '`clock_skew`, `disk_full`, `disk_slow`, `node_slow`, `node_unsteady`, `replica_stuck`, `shard_limit` or `zone_majority`; absent for an alarm about a move or differing replicas'}
+              peer: {type: integer, description: 'With `link_down`, the node that `node` cannot reach'}
+              kind: {type: string, description: '`clock_skew`, `disk_full`, `disk_slow`, `link_down`, `node_slow`, `node_unreachable`, `node_unsteady`, `replica_stuck`, `shard_limit` or `zone_majority`; absent for an alarm about a move or differing replicas'}
               limit: {type: string, description: 'For `shard_limit`, the name of the limit'}
               node: {type: [integer, 'null']}
               reason: {type: string}
@@ -1312,7 +1317,7 @@ components:
               node: {$ref: '#/components/schemas/Id'}
               disk: {$ref: '#/components/schemas/NullableId'}
               role: {type: string, enum: [voter, learner]}
-              state: {type: string, enum: [ok, node_down, not_open, disk_full, behind], description: 'Whether it can take part in a new write. Absent before release 0.5.0'}
+              state: {type: string, enum: [ok, node_down, not_open, disk_full, behind, unreachable], description: 'Whether it can take part in a new write. Absent before release 0.5.0'}
               applied: {type: [integer, 'null']}
         keys: {type: integer}
         bytes: {type: integer}

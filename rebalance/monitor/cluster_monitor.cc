@@ -6,6 +6,7 @@
 
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
+#include "rebalance/placement/pending_repairs.h"
 
 namespace decree::rebalance {
 namespace {
@@ -114,6 +115,9 @@ ClusterMonitor::Receipt ClusterMonitor::OnReport(const PlacementState& state, No
   if (!std::ranges::is_sorted(report.replicas, {}, &ReplicaReport::key)) {
     std::ranges::sort(report.replicas, {}, &ReplicaReport::key);
   }
+  const bool was_silent =
+      !reports_.contains(node) || SilenceOf(node, now) > options_.suspect_after / 2;
+  if (links_.OnReport(report, was_silent, now)) changed_ = true;
   ReceivedReport& received = reports_[node];
   receipt.replicas_changed = received.report.replicas != report.replicas;
   if (receipt.replicas_changed) {
@@ -153,7 +157,8 @@ std::vector<ClusterMonitor::Proposal> ClusterMonitor::Tick(const PlacementState&
   };
   for (const auto& [id, node] : state.nodes()) {
     known_since_.try_emplace(id, now);
-    if (!IsExpected(node) || !Silent(id, now)) continue;
+    if (!IsExpected(node) || SilenceOf(id, now) <= options_.suspect_after) continue;
+    if (!Silent(id, now) && !HasSuccessor(state, node)) continue;
     SOMETIMES(node_declared_dead);
     const std::string seconds = std::to_string(SilenceOf(id, now) / 1s);
     propose(id, SetNodeState{id, NodeState::kDead, "no report for " + seconds + " s"});
@@ -214,9 +219,25 @@ bool ClusterMonitor::Silent(NodeId node, Instant now) const {
   return SilenceOf(node, now) > options_.suspect_after * kDeadAfterWindows;
 }
 
+bool ClusterMonitor::Unreachable(NodeId node, Instant now) const {
+  std::set<NodeId> alive;
+  for (const auto& [id, received] : reports_) {
+    if (Alive(id, now)) alive.insert(id);
+  }
+  return links_.UnreachableNodes(alive).contains(node);
+}
+
 std::vector<NodeId> ClusterMonitor::Suspects(const PlacementState& state, Instant now) const {
   std::vector<NodeId> suspects = state.Members();
-  std::erase_if(suspects, [&](NodeId id) { return SilenceOf(id, now) <= options_.suspect_after; });
+  std::set<NodeId> alive;
+  for (const NodeId id : suspects) {
+    if (Alive(id, now)) alive.insert(id);
+  }
+  // These count as silent, or idle shards would keep a leader that no replica can answer.
+  const std::set<NodeId> unreachable = links_.UnreachableNodes(alive);
+  std::erase_if(suspects, [&](NodeId id) {
+    return SilenceOf(id, now) <= options_.suspect_after && !unreachable.contains(id);
+  });
   return suspects;
 }
 
@@ -277,7 +298,8 @@ ClusterView ClusterMonitor::View(const PlacementState& state, Instant now, WallM
     const bool maintained = node.maintained(time_ms);
     if (maintained) view.maintained.insert(id);
     view.dead_for_good[id] =
-        !maintained && node.dead() && overdue(node.dead_since_ms, SilenceOf(id, now));
+        !maintained && node.dead() &&
+        (HasSuccessor(state, node) || overdue(node.dead_since_ms, SilenceOf(id, now)));
     for (const DiskRecord& disk : node.disks) {
       const bool missing = disk.missing_since_ms != 0;
       if (missing && !overdue(disk.missing_since_ms, {})) {
@@ -309,6 +331,7 @@ ClusterView ClusterMonitor::View(const PlacementState& state, Instant now, WallM
   AddMembers(view, state.placement(), newcomers, now);
   ShardEstimates::FillGaps(view);
   health_.AddTo(view);
+  links_.AddTo(view);
   view.recently_high_disks = recently_high_;
   loads_.AddTo(view);
   return view;

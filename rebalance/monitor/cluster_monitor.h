@@ -14,6 +14,7 @@
 
 #include "rebalance/monitor/cluster_view.h"
 #include "rebalance/monitor/health_tracker.h"
+#include "rebalance/monitor/link_tracker.h"
 #include "rebalance/monitor/load_tracker.h"
 #include "rebalance/monitor/node_report.h"
 #include "rebalance/monitor/shard_estimates.h"
@@ -57,8 +58,9 @@ class ClusterMonitor {
   std::optional<std::uint64_t> DiskBytes(const PlacementState& state, ShardId shard) const;
   bool Alive(NodeId node, Instant now) const;   // it reported within suspect_after
   bool Silent(NodeId node, Instant now) const;  // for so long that it is called dead
-  // Members that have not reported within suspect_after.
+  // Members that have not reported within suspect_after, or are unreachable.
   std::vector<NodeId> Suspects(const PlacementState& state, Instant now) const;
+  bool Unreachable(NodeId node, Instant now) const;  // it reports, but is cut off from most nodes
   bool HasSlowDisk(NodeId node) const { return health_.HasSlowDisk(node); }
   // Nodes that should be up but are not alive. Nothing may be planned without them.
   std::vector<NodeId> Unheard(const PlacementState& state, Instant now) const;
@@ -86,6 +88,7 @@ class ClusterMonitor {
   bool changed_ = false;
 
   HealthTracker health_;
+  LinkTracker links_;
   std::map<Incarnation, Probation> high_disks_;
   std::set<Incarnation> recently_high_;  // those of them whose probation is running
   ShardEstimates estimates_;

@@ -91,7 +91,14 @@ struct ClusterView {
   std::set<ShardId> differing;     // their replicas are evidence, which a split would rewrite
   std::set<ShardId> shrinking;     // as in SplitAdvice
   std::size_t planned_shards = 0;  // likewise
+  std::set<std::pair<NodeId, NodeId>>
+      cut_links;                 // both report, but the first cannot call the second
+  std::set<NodeId> unreachable;  // cut off from most other nodes
 
+  // Each node sends its messages on connections of its own, so votes need both directions.
+  bool Linked(NodeId a, NodeId b) const {
+    return !cut_links.contains({a, b}) && !cut_links.contains({b, a});
+  }
   double SpeedOf(NodeId node) const {
     const auto found = node_speeds.find(node);
     return found == node_speeds.end() ? 1 : found->second;

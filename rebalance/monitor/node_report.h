@@ -135,6 +135,7 @@ struct NodeReport {
   NodeSplitReport split = {};      // likewise
   std::vector<LimitUsage> limits;  // for each of kShardLimits; travel in Level4Report
   NodeVitals vitals = {};          // travels in Level5Report
+  std::vector<NodeId> unreachable = {};  // peers, by a direct call; travel in Level6Report
   DECREE_FIELDS(node, disks, replicas, map_version, move_share, admin_http, tokens, guarded)
 };
 

@@ -6,8 +6,10 @@
 #include "kv/base/check.h"
 
 namespace decree::rebalance {
+namespace {
 
-Usability UsabilityOf(const ClusterView& view, ShardId shard, const ReplicaPlace& place) {
+// By the replica's own report, whichever voter leads.
+Usability OwnUsability(const ClusterView& view, ShardId shard, const ReplicaPlace& place) {
   const auto alive = view.alive.find(place.node);
   if (alive == view.alive.end() || !alive->second) return Usability::kNodeDown;
   const DiskRecord* disk = view.state->Disk(place);
@@ -19,8 +21,40 @@ Usability UsabilityOf(const ClusterView& view, ShardId shard, const ReplicaPlace
   return full ? Usability::kDiskFull : Usability::kUsable;
 }
 
+// Tries every order of failures, which is cheap for the five voters that a group has at most.
+int ConnectedMargin(const ClusterView& view, const std::vector<NodeId>& voters, int quorum) {
+  int fewest = static_cast<int>(voters.size());
+  int most = 0;
+  for (const NodeId leader : voters) {
+    const auto votes = static_cast<int>(
+        std::ranges::count_if(voters, [&](NodeId voter) { return view.Linked(leader, voter); }));
+    fewest = std::min(fewest, votes);
+    most = std::max(most, votes);
+  }
+  int margin = most - quorum;
+  if (margin <= 0 || fewest == std::ssize(voters)) return margin;
+  for (const NodeId failed : voters) {
+    std::vector<NodeId> rest = voters;
+    std::erase(rest, failed);
+    margin = std::min(margin, 1 + std::max(-1, ConnectedMargin(view, rest, quorum)));
+  }
+  return margin;
+}
+
+}  // namespace
+
+Usability UsabilityOf(const ClusterView& view, ShardId shard, const ReplicaPlace& place) {
+  const Usability own = OwnUsability(view, shard, place);
+  if (own != Usability::kUsable || view.cut_links.empty()) return own;
+  const auto load = view.loads.find(shard);
+  return load == view.loads.end() || view.Linked(load->second.leader, place.node)
+             ? own
+             : Usability::kUnreachable;
+}
+
 std::string_view NameOf(Usability usability) {
-  constexpr std::array kNames = {"ok", "node_down", "not_open", "disk_full", "behind"};
+  constexpr std::array kNames = {"ok",        "node_down", "not_open",
+                                 "disk_full", "behind",    "unreachable"};
   return kNames.at(static_cast<std::size_t>(usability));
 }
 
@@ -34,17 +68,17 @@ int MarginOf(const ClusterView& view, ShardId shard, const std::set<NodeId>& sto
                             (stopped.contains(move->target.node) ||
                              UsabilityOf(view, shard, move->target) != Usability::kUsable);
   int voters = 0;
-  int usable = 0;
+  std::vector<NodeId> usable;
   for (const ReplicaPlace& place : record->entry.replicas) {
     if (!place.voter) continue;
     ++voters;
     if (loses_source && place.replica == move->source.replica) continue;
-    usable +=
-        !stopped.contains(place.node) && UsabilityOf(view, shard, place) == Usability::kUsable;
+    if (!stopped.contains(place.node) && OwnUsability(view, shard, place) == Usability::kUsable)
+      usable.push_back(place.node);
   }
   // If two usable voters go, the quorum shrinks by only one.
   const bool shrinks = ends_soon && move->sheds() && std::ssize(record->entry.replicas) == voters;
-  return usable - (voters / 2 + 1) - (shrinks ? 1 : 0);
+  return ConnectedMargin(view, usable, voters / 2 + 1) - (shrinks ? 1 : 0);
 }
 
 std::vector<ShardId> GroupsThatWouldStop(const ClusterView& view, const std::set<NodeId>& stopped) {

@@ -11,14 +11,21 @@
 
 namespace decree::rebalance {
 
-enum class Usability : std::uint8_t { kUsable, kNodeDown, kNotOpen, kDiskFull, kBehind };
+enum class Usability : std::uint8_t {
+  kUsable,
+  kNodeDown,
+  kNotOpen,
+  kDiskFull,
+  kBehind,
+  kUnreachable
+};
 
 Usability UsabilityOf(const ClusterView& view, ShardId shard, const ReplicaPlace& place);
 std::string_view NameOf(Usability usability);  // "disk_full"
 
 // How many more usable voters the group can lose without the nodes `stopped`. Negative: it cannot
 // write. If nodes stop, a move that could end at any moment counts with the worse of its two
-// memberships.
+// memberships. A quorum needs a voter that has links to all its other voters.
 int MarginOf(const ClusterView& view, ShardId shard, const std::set<NodeId>& stopped = {});
 
 // The groups that could not write without these nodes, the placement group first.

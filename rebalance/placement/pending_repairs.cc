@@ -53,6 +53,16 @@ PendingRepair Schedule(PendingRepair repair, const PlacementState& state, bool r
 
 }  // namespace
 
+bool HasSuccessor(const PlacementState& state, const NodeRecord& node) {
+  return !node.name.empty() && std::any_of(state.nodes().upper_bound(node.id), state.nodes().end(),
+                                           [&node](const auto& item) {
+                                             const NodeRecord& later = item.second;
+                                             return later.state == NodeState::kUp &&
+                                                    later.name == node.name &&
+                                                    later.rpc == node.rpc;
+                                           });
+}
+
 std::vector<PendingRepair> FindPendingRepairs(const PlacementState& state, WallMs now) {
   std::vector<PendingRepair> repairs;
   const WallMs delay_ms = state.settings().dead_node_delay_s * 1000;
@@ -65,7 +75,8 @@ std::vector<PendingRepair> FindPendingRepairs(const PlacementState& state, WallM
     const NodeRecord& node = item.second;
     if (node.dead()) {
       add({node.id, {}, {}, "node " + ToString(node.id) + " is dead"},
-          std::max(node.dead_since_ms + delay_ms, node.maintained_until_ms),
+          std::max(HasSuccessor(state, node) ? 0 : node.dead_since_ms + delay_ms,
+                   node.maintained_until_ms),
           [&](const ReplicaPlace& place) { return place.node == node.id; });
       continue;
     }

@@ -72,7 +72,8 @@ void Layout::AddDisks() {
                       record.use != DiskUse::kInUse || disk.id == view_.also_draining_disk;
       disk.on_probation = unsteady || view_.recently_high_disks.contains(disk.id);
       disk.counted = up && disk.good && !disk.lost && !disk.draining;
-      disk.open = disk.counted && Holds(view_.alive, id) && !view_.maintained.contains(id);
+      disk.open = disk.counted && Holds(view_.alive, id) && !view_.maintained.contains(id) &&
+                  !view_.unreachable.contains(id);
       if (disk.counted) {
         capacities += static_cast<double>(disk.capacity);
         known = known && disk.capacity > 0;
@@ -216,7 +217,9 @@ std::string Layout::WhyFailed(const ShardLayout& shard) const {
 
 const Copy* Layout::AwayVoter(const ShardLayout& shard, const Copy* leaving) const {
   const auto away = std::find_if(shard.copies.begin(), shard.copies.end(), [&](const Copy& copy) {
-    return &copy != leaving && copy.voter && !IsLive(copy);
+    const bool cut_off =
+        view_.unreachable.contains(copy.node) && !view_.Linked(shard.leader, copy.node);
+    return &copy != leaving && copy.voter && (!IsLive(copy) || cut_off);
   });
   return away == shard.copies.end() ? nullptr : &*away;
 }
@@ -254,7 +257,7 @@ std::string Layout::NameOf(const DiskLoad& disk) const {
 
 std::string Layout::WhyAway(const Copy& voter) const {
   if (voter.stuck) return WhyLost(voter);
-  const bool node = Holds(view_.alive, voter.node);
+  const bool node = Holds(view_.alive, voter.node) && !view_.unreachable.contains(voter.node);
   return (node ? "the disk of its voter on node " : "its voter on node ") + ToString(voter.node) +
          (node ? " has failed" : " does not answer");
 }
@@ -280,6 +283,7 @@ std::string_view Layout::Obstacle(const ShardLayout& shard, const Copy* leaving,
       return "node_holds_replica";
     }
   }
+  if (!view_.Linked(shard.leader, disk.node)) return "not_open";
   // A copy that is to leave it would stay: no more bytes than there are.
   for (const Copy& copy : shard.copies) {
     if (!IsHome(&copy, disk)) continue;
@@ -321,6 +325,8 @@ std::string Layout::WhyNot(std::string_view rule, const ShardLayout& shard, cons
   if (state == NodeState::kDead || Holds(view_.dead_for_good, disk.node)) return node + " is dead";
   if (!Holds(view_.alive, disk.node)) return node + " does not report";
   if (view_.maintained.contains(disk.node)) return node + " is under maintenance";
+  if (view_.unreachable.contains(disk.node) || !view_.Linked(shard.leader, disk.node))
+    return node + " is cut off from other nodes";
   return name + (disk.draining ? " is being drained" : " has failed");
 }
 

@@ -18,10 +18,32 @@ const NodeHealth* HealthIfImpaired(const Layout& layout, NodeId node) {
   return found == layout.view().health.end() ? nullptr : &found->second;
 }
 
-// Other voters are measured against such ones.
-bool IsHealthyVoter(const Layout& layout, const Copy& copy) {
+bool IsWorkingVoter(const Layout& layout, const Copy& copy) {
   const NodeHealth* health = HealthIfImpaired(layout, copy.node);
   return copy.voter && layout.IsLive(copy) && (health == nullptr || !health->unhealthy());
+}
+
+// A link to a node that is unreachable anyway says nothing about its other end.
+bool IsHarderToReach(const Layout& layout, const ShardLayout& shard, NodeId node) {
+  const ClusterView& view = layout.view();
+  // The placement leader's calls are relayed, and a successor would have to find the cuts again.
+  if (!shard.numbered() && !view.unreachable.contains(node)) return false;
+  const auto cuts_at = [&view](NodeId end) {
+    return std::ranges::count_if(view.cut_links, [&](const auto& link) {
+      return (link.first == end && !view.unreachable.contains(link.second)) ||
+             (link.second == end && !view.unreachable.contains(link.first));
+    });
+  };
+  const auto own = cuts_at(node);
+  return own > 0 && std::ranges::any_of(shard.copies, [&](const Copy& copy) {
+           return IsWorkingVoter(layout, copy) && layout.CouldLead(shard, copy) &&
+                  cuts_at(copy.node) < own;
+         });
+}
+
+// Other voters are measured against such ones.
+bool IsHealthyVoter(const Layout& layout, const ShardLayout& shard, const Copy& copy) {
+  return IsWorkingVoter(layout, copy) && !IsHarderToReach(layout, shard, copy.node);
 }
 
 bool InLeaderZone(const Layout& layout, NodeId node) {
@@ -61,7 +83,7 @@ LeaderRating RateByDistance(const Layout& layout, const ShardLayout& shard, Node
   if (!own || *own <= kRoundTripNoise) return {};
   Duration best = *own;
   for (const Copy& copy : shard.copies) {
-    if (!IsHealthyVoter(layout, copy)) continue;
+    if (!IsHealthyVoter(layout, shard, copy)) continue;
     best = std::min(best, QuorumRoundTrip(layout.view(), shard, copy.node).value_or(best));
   }
   LeaderRating rating{.round_trip = *own, .best_round_trip = best};
@@ -77,10 +99,11 @@ LeaderRating RateLeader(const Layout& layout, const ShardLayout& shard, NodeId n
     return {.fit = health->unhealthy() ? LeaderFit::kAvoided : LeaderFit::kTolerated,
             .health = health};
   }
+  if (IsHarderToReach(layout, shard, node)) return {.fit = LeaderFit::kAvoided, .by_links = true};
   if (layout.settings().leader_zones.empty()) return RateByDistance(layout, shard, node);
   if (InLeaderZone(layout, node)) return {.by_zone = true};
   const bool possible = std::ranges::any_of(shard.copies, [&](const Copy& copy) {
-    return IsHealthyVoter(layout, copy) && InLeaderZone(layout, copy.node);
+    return IsHealthyVoter(layout, shard, copy) && InLeaderZone(layout, copy.node);
   });
   if (!possible) return RateByDistance(layout, shard, node);
   return {.fit = LeaderFit::kAvoided, .by_zone = true};
@@ -90,6 +113,7 @@ std::string WhyAvoided(NodeId node, const LeaderRating& rating) {
   DECREE_CHECK(rating.fit == LeaderFit::kAvoided);
   if (rating.health != nullptr) return Describe(node, *rating.health);
   const std::string name = "node " + ToString(node);
+  if (rating.by_links) return name + " is cut off from other nodes";
   if (rating.by_zone) return name + " is not in leader_zones";
   return name + " is " + std::to_string(rating.round_trip / 1ms) +
          " ms from a quorum, another voter " + std::to_string(rating.best_round_trip / 1ms) + " ms";

@@ -16,6 +16,7 @@ struct LeaderRating {
   LeaderFit fit = LeaderFit::kPreferred;
   bool by_zone = false;                // `leader_zones` decided
   const NodeHealth* health = nullptr;  // set if that decided
+  bool by_links = false;               // more nodes reach another voter
   // Otherwise: the round trip to the nearest quorum, from this node and from the best voter.
   Duration round_trip{};
   Duration best_round_trip{};

@@ -227,10 +227,11 @@ void PlanPreferredLeaders(Layout& layout, Plan& plan, std::size_t limit) {
     if (rating.fit != LeaderFit::kAvoided) continue;
     // An unhealthy leader cannot wait for the end of a move.
     const bool placed = layout.view().placed_leaders.contains(shard.id);
-    if (placed || (!rating.health && Changes(shard))) continue;
+    const bool impaired = rating.health != nullptr || rating.by_links;
+    if (placed || (!impaired && Changes(shard))) continue;
     const Copy* best = Successor(layout, goals, shard);
     if (!best || !ShouldLead(layout, shard, *best)) continue;
-    const TransferCause cause = rating.health    ? TransferCause::kHealth
+    const TransferCause cause = impaired         ? TransferCause::kHealth
                                 : rating.by_zone ? TransferCause::kLeaves
                                                  : TransferCause::kFar;
     plan.transfers.push_back(

@@ -109,7 +109,7 @@ spec:
             httpGet: {path: /livez, port: http}
             timeoutSeconds: 10
           readinessProbe:
-            httpGet: {path: /readyz, port: http}
+            httpGet: {path: "/readyz?serving=true", port: http}
             periodSeconds: 2
           securityContext:
             allowPrivilegeEscalation: false

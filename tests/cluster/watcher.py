@@ -16,7 +16,7 @@ class Watcher:
         self.events = []  # (event, data)
         self.connections = 0
         self._ended = threading.Event()
-        self._thread = threading.Thread(target=self._run)
+        self._thread = threading.Thread(target=self._run, daemon=True)
 
     def __enter__(self):
         self._thread.start()
@@ -38,7 +38,7 @@ class Watcher:
 
     def _read(self, node):
         # The node says something every 5 seconds.
-        connection = http.client.HTTPConnection("127.0.0.1", node.http, timeout=12)
+        connection = http.client.HTTPConnection(node.host, node.http, timeout=12)
         try:
             headers = {} if self.last_id is None else {"Last-Event-ID": self.last_id}
             connection.request("GET", "/v1/watch?timeout=5s&prefix=" +

@@ -42,5 +42,17 @@ TEST(GoldenDiskUseTest, CommandsRowsAndReportsStayTheSame) {
               received.replicas == changes.report.replicas);
 }
 
+TEST(GoldenReportTest, UnreachablePeersTravelFromLevel6) {
+  node::ReportChanges changes;
+  const std::string without = Encode(ToLevel3(changes, kFormatLevel5));
+  changes.report.unreachable = {NodeId{2}, NodeId{300}};
+  EXPECT_EQ(Encode(ToLevel3(changes, kFormatLevel5)), without);
+  GoldenFile file("reports.txt", kSixthRelease);
+  const std::string bytes = file.Bytes("Report", Encode(ToLevel3(changes, kFormatLevel6)));
+  EXPECT_EQ(FromLevel3(Decode<node::Level3Report>(bytes).value()).report.unreachable,
+            changes.report.unreachable)
+      << kAdvice;
+}
+
 }  // namespace
 }  // namespace decree::formats

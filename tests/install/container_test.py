@@ -114,7 +114,8 @@ class KubernetesTest(unittest.TestCase):
         startup = self.container["startupProbe"]
         self.assertEqual(startup["httpGet"]["path"], "/readyz?caught_up=true")
         self.assertGreater(startup["failureThreshold"] * startup["periodSeconds"], 7 * 86400)
-        self.assertEqual(self.container["readinessProbe"]["httpGet"]["path"], "/readyz")
+        self.assertEqual(self.container["readinessProbe"]["httpGet"]["path"],
+                         "/readyz?serving=true")
 
     def test_advertised_names_resolve_in_other_namespaces(self):
         fields = {variable["name"]: variable["valueFrom"]["fieldRef"]["fieldPath"]

@@ -97,6 +97,40 @@ TEST_F(ClusterMonitorTest, AFollowersReadsAreNotTheLeadersAndMayRevealAHotKey) {
   EXPECT_TRUE(load.hot_tag);
 }
 
+TEST_F(ClusterMonitorTest, ARestartCutsNoLink) {
+  reports_[1].unreachable = reports_[2].unreachable = {{3}};
+  EXPECT_TRUE(Run(20s, {3}).cut_links.empty());
+  EXPECT_TRUE(Run(3s).cut_links.empty());
+  EXPECT_EQ(Run(2s).unreachable, std::set<NodeId>{{3}}) << "its peers still cannot call it";
+}
+
+TEST_F(ClusterMonitorTest, AQuorumMustBeConnected) {
+  Replica(1).leader = true;
+  reports_[2].unreachable = {{3}};
+  const ClusterView view = Run(5s);
+  EXPECT_TRUE(view.unreachable.empty()) << "the link is to blame";
+  EXPECT_EQ(MarginOf(view, {0}), 0);
+  EXPECT_EQ(MarginOf(view, {0}, {{1}}), -1);
+  EXPECT_EQ(MarginOf(view, {0}, {{2}}), 0);
+}
+
+TEST_F(ClusterMonitorTest, ANodeThatComplainsAboutAllIsToBlameButAMajorityNever) {
+  reports_[2].unreachable = {{1}, {3}};
+  EXPECT_EQ(Run(5s).unreachable, std::set<NodeId>{{2}});
+  reports_[1].unreachable = {{3}};
+  EXPECT_TRUE(Run(5s).unreachable.empty());
+}
+
+TEST_F(ClusterMonitorTest, ALinkThatFailsAgainStaysCutForLonger) {
+  for (const Duration hold : {0s, 2s, 4s}) {
+    reports_[2].unreachable = {{3}};
+    Run(5s);
+    reports_[2].unreachable = {};
+    EXPECT_FALSE(Run(hold).Linked({3}, {2}));
+    EXPECT_TRUE(Run(500ms).Linked({3}, {2}));
+  }
+}
+
 TEST_F(ClusterMonitorTest, DirectReadsAreNoCauseForASplit) {
   state_.Apply(Slot{2}, 1, {NodeId{1}, ChangeLevel3Settings{.split = {{true}}}});
   state_.Apply(Slot{3}, 1, {NodeId{1}, JoinAtLevel{{MakeNode(4)}, kFormatLevel5}});

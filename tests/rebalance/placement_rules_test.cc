@@ -37,6 +37,12 @@ std::vector<Circumstance> ClosedTargets() {
           {"maintained", [](RuleCluster& c) { c.view.maintained.insert({4}); }},
           {"draining", [](RuleCluster& c) { c.view.also_draining_disk = {400}; }},
           {"full", [](RuleCluster& c) { c.Fill(4); }},
+          {"unreachable", [](RuleCluster& c) { c.view.unreachable.insert({4}); }},
+          {"cut from every voter",
+           [](RuleCluster& c) {
+             for (const NodeId voter : {NodeId{1}, NodeId{2}, NodeId{3}})
+               c.view.cut_links.insert({voter, NodeId{4}});
+           }},
           {"open files", [](RuleCluster& c) { c.view.disk_vitals[{400}].max_replicas = 1; }}};
 }
 
@@ -147,6 +153,7 @@ TEST(PlacementRulesTest, NoTransferGoesToAVoterThatCannotLead) {
        {"draining", [](RuleCluster& c) { c.view.also_draining = {2}; }},
        {"full", [](RuleCluster& c) { c.view.full_disks.insert({200}); }},
        {"slow", [](RuleCluster& c) { c.view.health[{2}].state = NodeHealth::State::kSlow; }},
+       {"cut from the leader", [](RuleCluster& c) { c.view.cut_links = {{NodeId{2}, NodeId{1}}}; }},
        {"behind", fall_behind}},
       [](RuleCluster& c) {
         c.view.alive[{4}] = false;  // or moves to it would come first

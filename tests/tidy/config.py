@@ -62,10 +62,10 @@ EDGES = {
 
 # The folders of server/node, lowest first. A file includes only its own folder and earlier ones.
 NODE_FOLDERS = [f"server/node/{name}".rstrip("/") for name in (
-    "local_reads", "common", "clock", "replica/context", "replica/write", "snapshot", "txn",
-    "replica/storage", "replica/read", "replica/membership", "replica", "worker", "placement",
-    "admin", "control/state", "control/startup", "control/recovery", "control/placement",
-    "control/reporting", "control", "")]
+    "local_reads", "common", "clock", "health", "replica/context", "replica/write", "snapshot",
+    "txn", "replica/storage", "replica/read", "replica/membership", "replica", "worker",
+    "placement", "admin", "control/state", "control/startup", "control/recovery",
+    "control/placement", "control/reporting", "control", "")]
 
 # The layers that may read clocks, start threads, take locks and draw real randomness.
 EDGE_LAYERS = {"net", "client", "client_public", "cli", "examples", "rocks", "main", "bench",

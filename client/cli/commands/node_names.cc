@@ -1,11 +1,23 @@
 #include "client/cli/commands/node_names.h"
 
+#include <algorithm>
 #include <vector>
 
 #include "client/cli/command_tree.h"
 #include "kv/base/suggest.h"
 
 namespace decree::cli {
+namespace {
+
+// A container that has lost its volume returns under a new ID, and its name then means that one.
+bool IsReplaced(const json::value& node, const json::array& nodes) {
+  return Field(node, "state") != "up" && std::ranges::any_of(nodes, [&](const json::value& other) {
+           return Number(other, "id") > Number(node, "id") && Field(other, "state") != "removed" &&
+                  At(other, "name") == At(node, "name") && At(other, "rpc") == At(node, "rpc");
+         });
+}
+
+}  // namespace
 
 std::optional<std::uint32_t> ResolveNode(Context& context, const std::string& node, int* exit) {
   std::uint32_t id = 0;
@@ -20,7 +32,7 @@ std::optional<std::uint32_t> ResolveNode(Context& context, const std::string& no
   for (const json::value& known : List(*nodes, "nodes")) {
     if (Field(known, "state") == "removed") continue;
     names.push_back(Field(known, "name"));
-    if (names.back() != node) continue;
+    if (names.back() != node || IsReplaced(known, List(*nodes, "nodes"))) continue;
     matching_ids.push_back(Field(known, "id"));
     id = static_cast<std::uint32_t>(Number(known, "id"));
   }

@@ -113,6 +113,26 @@ void AddHealthAlarms(const AdminView& view, json::array& alarms) {
   }
 }
 
+void AddLinkAlarms(const AdminView& view, json::array& alarms) {
+  const rebalance::ClusterView& cluster = view.cluster();
+  const auto with_address = [&](NodeId node) {
+    return "node " + ToString(node) + " at " + view.state.Node(node)->rpc;
+  };
+  const std::string advice = "; check the network, the firewalls and --advertise";
+  for (const NodeId node : cluster.unreachable) {
+    AddNodeAlarm(alarms, "node_unreachable", node,
+                 with_address(node) + " is running, but is cut off from most nodes" + advice);
+  }
+  for (const auto& [from, to] : cluster.cut_links) {
+    const bool reported = cluster.unreachable.contains(from) || cluster.unreachable.contains(to) ||
+                          (to < from && cluster.cut_links.contains({to, from}));
+    if (reported) continue;
+    AddNodeAlarm(alarms, "link_down", from,
+                 "node " + ToString(from) + " cannot reach " + with_address(to) + advice);
+    alarms.back().as_object()["peer"] = to.value;
+  }
+}
+
 void AddStuckAlarms(const AdminView& view, json::array& alarms) {
   std::map<std::pair<NodeId, Errc>, std::vector<ShardId>> stuck;
   for (const auto& [key, error] : view.cluster().stuck) {
@@ -137,6 +157,7 @@ void AddStuckAlarms(const AdminView& view, json::array& alarms) {
 
 json::array AlarmsJson(const AdminView& view) {
   json::array alarms;
+  AddLinkAlarms(view, alarms);  // first, because they explain stalled moves
   AddMoveAlarms(view, alarms);
   for (const auto& [shard, reason] : view.findings.alarms) {
     alarms.push_back(

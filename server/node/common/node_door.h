@@ -16,7 +16,8 @@ namespace decree::node {
 
 enum class ReadinessScope : std::uint8_t {
   kAllVoters,  // /readyz?strict=true
-  kThisNode    // /readyz?caught_up=true
+  kThisNode,   // /readyz?caught_up=true
+  kServing     // /readyz?serving=true
 };
 
 class NodeDoor {

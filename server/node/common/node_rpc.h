@@ -130,11 +130,17 @@ struct ReportChanges {
   std::vector<ReplicaKey> removed;
   DECREE_FIELDS(id, base, report, removed)
 };
+struct Level6Report {
+  std::vector<NodeId> unreachable;
+  bool operator==(const Level6Report&) const = default;
+  DECREE_FIELDS(unreachable)
+};
 struct Level5Report {
   rebalance::NodeVitals node;
   std::vector<std::optional<rebalance::ReplicaVitals>> replicas;  // of those in `changes`
+  Trailing<Level6Report> level6 = {};
   bool operator==(const Level5Report&) const = default;
-  DECREE_FIELDS(node, replicas)
+  DECREE_FIELDS(node, replicas, level6)
 };
 struct Level4Report {
   std::vector<LimitUsage> limits;

@@ -8,6 +8,7 @@
 #include "kv/base/histogram.h"
 #include "kv/base/mark.h"
 #include "rebalance/placement/founding.h"
+#include "server/node/health/serving_check.h"
 
 namespace decree::node {
 namespace {
@@ -16,9 +17,32 @@ constexpr Duration kStopPoll = 10ms;
 constexpr Duration kStopFlushTimeout = 2s;  // beyond the grace, which a destructor does not give
 constexpr Duration kStopStallTimeout = 15s;
 
-ClockMonitor::Hooks ClockHooks(ControlContext& node) {
+// Longer election timeouts say that the network or the machines are slow.
+Duration PeerProbeTimeout(const NodeConfig& config) {
+  return std::max<Duration>(1s, config.consensus.election_max);
+}
+
+PeerMonitor::Hooks PeerHooks(ControlContext& node) {
   const auto call = [&node](NodeId to, RpcRequest request, RpcReply reply) {
+    if (node.stopping) return;
+    // Older releases have relayed only the control plane's calls for other nodes.
+    if (request.method == Method::kRelay && node.format_level < kFormatLevel6)
+      return reply({Errc::kUnavailable});
     node.control_worker().Call(to, Channel::kControl, std::move(request), std::move(reply));
+  };
+  const auto publish = [&node](const RelayRoutes& routes) {
+    node.PostToWorkers([routes](Worker& worker) { worker.SetRelayRoutes(routes); });
+  };
+  return {call, publish};
+}
+
+ClockMonitor::Hooks ClockHooks(ControlContext& node, PeerMonitor& peers) {
+  const auto call = [&node, &peers](NodeId to, RpcRequest request, RpcReply reply) {
+    node.control_worker().Call(to, Channel::kControl, std::move(request),
+                               [&peers, to, reply = std::move(reply)](RpcResponse response) {
+                                 peers.OnClockSample(to, response);
+                                 reply(std::move(response));
+                               });
   };
   const auto publish = [&node](const ClusterClock& clock, bool moved) {
     node.PostToWorkers([clock, moved](Worker& worker) {
@@ -59,8 +83,9 @@ Control::Control(ControlContext& node)
                 [this](ReplicaKey key, bool stale) {
                   stale ? replicas_.Suspend(key) : replicas_.Resume(key);
                 }),
-      clocks_(node.control_executor(), ClockHooks(node)),
-      reporter_(node, catalogs_, maps_, tokens_, restores_, clocks_, link_,
+      peers_(node.control_executor(), PeerProbeTimeout(node.config), PeerHooks(node)),
+      clocks_(node.control_executor(), ClockHooks(node, peers_)),
+      reporter_(node, catalogs_, maps_, tokens_, restores_, clocks_, peers_, link_,
                 [this](const std::string& reason) { OnDuplicate(reason); }),
       dispatcher_(node, {catalogs_, maps_, replicas_, placement_, restores_, duplicates_, search_,
                          clocks_, format_, relay_, [this] { OnPlacementHost(); }}) {}
@@ -82,6 +107,11 @@ NodeFigures Control::Figures() {
 }
 
 void Control::CheckReadiness(ReadinessScope scope, StrictReadiness::Done done) {
+  if (scope == ReadinessScope::kServing) {
+    const auto map = maps_.map();
+    return done(map ? CheckServing(*map, peers_)
+                    : Error(Errc::kUnavailable, "this node is starting"));
+  }
   const bool all_voters = scope == ReadinessScope::kAllVoters;
   (all_voters ? all_voters_ready_ : this_node_ready_).Check(std::move(done));
 }
@@ -237,6 +267,8 @@ void Control::OnMapChanged(const ShardMap& map) {
   for (const NodeAddress& member : map.nodes) members.push_back(member.node);
   node_->has_peers = members.size() > 1;
   clocks_.SetMembers(identity_.node, members);
+  std::erase(members, identity_.node);
+  peers_.SetPeers(members);
   ServeIfReady();  // it may have replaced a provisional map
 }
 

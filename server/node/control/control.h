@@ -73,6 +73,7 @@ class Control {
   ClusterSearch search_{*node_, maps_, link_};
   StrictReadiness all_voters_ready_{*node_, maps_, link_, ReadinessScope::kAllVoters};
   StrictReadiness this_node_ready_{*node_, maps_, link_, ReadinessScope::kThisNode};
+  PeerMonitor peers_;
   ClockMonitor clocks_;
   Reporter reporter_;
   PlacementDesk desk_{*node_, restores_, clocks_, relay_};

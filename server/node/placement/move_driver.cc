@@ -122,6 +122,12 @@ void MoveDriver::Poll(const TaskPtr& task) {
   for (const rebalance::Participant& participant : ParticipantsOf(state, *move)) {
     if (auto why = WhyGone(participant)) conditions.gone[participant.key.replica] = *why;
   }
+  // A voter that stays is not given up for being cut off, because the quorum may depend on it.
+  for (const ReplicaPlace& end : {move->source, move->target}) {
+    if (!end.replica || move->splits() || !port_->IsCutOff(move->shard, end.node)) continue;
+    conditions.gone.try_emplace(end.replica,
+                                rebalance::Gone{rebalance::GoneCause::kNodeSilent, end.node});
+  }
   conditions.disk_bytes = port_->DiskBytes(move->shard);
   const auto pause = drain_pauses_.find({move->shard, move->source.node});
   task->SetDrainPause(pause == drain_pauses_.end() ? Duration() : pause->second);

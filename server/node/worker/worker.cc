@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "kv/api/relay.h"
+#include "kv/base/bug.h"
 #include "server/node/common/timed_reply.h"
 #include "server/node/worker/node_shared.h"
 #include "server/node/worker/placement_machine.h"
@@ -42,6 +44,9 @@ class Worker::NodeCourier : public Courier {
     if (!to || to == worker_->node()) {
       return worker_->CallHere(std::move(request), std::move(reply));
     }
+    // The request has been authorized here, and carries its own session and timeout.
+    if (const NodeId relay = worker_->RelayFor(to))
+      request = RelayedTo(std::exchange(to, relay), std::move(request));
     worker_->Call(to, Channel::kControl, std::move(request), std::move(reply));
   }
   NodeId LocalReplica(ShardId shard, Consistency consistency) override {
@@ -205,6 +210,12 @@ void Worker::Call(NodeId to, Channel channel, RpcRequest request, RpcReply reply
   // The transport answers in time in any case, and so does this node to itself.
   const auto timeout = milliseconds(request.timeout_ms);
   CallHere(std::move(request), TimedReply(executor(), timeout, std::move(reply)));
+}
+
+NodeId Worker::RelayFor(NodeId peer) const {
+  const auto route = relay_routes_.find(peer);
+  if (route == relay_routes_.end() || DECREE_BUG(CUT_LINK_NOT_BYPASSED)) return {};
+  return route->second;
 }
 
 void Worker::CallShard(ShardId shard, Method method, std::string body, Duration timeout,

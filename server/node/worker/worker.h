@@ -13,6 +13,7 @@
 
 #include "kv/routing/router.h"
 #include "server/node/common/concurrency_limit.h"
+#include "server/node/health/peer_monitor.h"
 #include "server/node/replica/context/host_env.h"
 #include "server/node/replica/shard_host.h"
 #include "server/node/worker/message_router.h"
@@ -49,6 +50,8 @@ class Worker final : public HostEnv, private HostOwner {
   bool closed() const { return closed_; }
   void NoteChanged(ShardHost& host) { driver_.NoteChanged(host); }  // for TakeChanged
   Router& router() { return *router_; }
+  void SetRelayRoutes(RelayRoutes routes) { relay_routes_ = std::move(routes); }
+  NodeId RelayFor(NodeId peer) const;  // 0: call it directly
   SpaceGate& space_gate() { return admission_.space_gate(); }
   HostTimes TakeTimes() { return std::exchange(times(), HostTimes()); }  // since the last call
   // The replicas that opened, closed or did anything since the last call, in no particular order.
@@ -91,6 +94,7 @@ class Worker final : public HostEnv, private HostOwner {
   SubscriptionService subscriptions_;
   MessageRouter messages_;
   RequestDispatcher requests_;
+  RelayRoutes relay_routes_;
   std::unique_ptr<NodeCourier> courier_;
   std::unique_ptr<Router> router_;
 };

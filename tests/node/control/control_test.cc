@@ -335,7 +335,7 @@ TEST_F(ControlTest, ACreateOnAFailedDiskSaysWhy) {
 TEST_F(ControlTest, ACreateForWhichThereIsNoRoomIsRefused) {
   WorldNode& node = Founder(2);
   const store::DiskSpace space = node.disk(1).space();
-  // The last 5 GiB of a large disk are promised to nobody.
+  // The last 5 GiB of a large disk stay free.
   const std::uint64_t free = space.capacity_bytes - (std::uint64_t{5} << 30) - space.used_bytes;
   const auto create = [&](ReplicaKey key, std::uint64_t bytes) {
     const CreateReplica order{key, node.disk(1).incarnation(), MoveId{7}, bytes};

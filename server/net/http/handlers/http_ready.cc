@@ -1,6 +1,7 @@
 #include "server/net/http/handlers/http_ready.h"
 
 #include <algorithm>
+#include <optional>
 
 namespace decree::net {
 namespace {
@@ -26,10 +27,12 @@ void ServeReady(NodeDoor& door, Executor& home, const Target& target, const Http
   if (!door.ready()) {
     return done(ErrorResponse(Errc::kUnavailable, "this node is starting or stopping"));
   }
-  const bool strict = AsksForCheck(target, "strict");
-  if (!strict && !AsksForCheck(target, "caught_up")) return done(ReadinessResponse({}));
-  const auto scope = strict ? node::ReadinessScope::kAllVoters : node::ReadinessScope::kThisNode;
-  door.CheckStrictReadiness(scope, [&home, done](const Status& status) {
+  std::optional<node::ReadinessScope> scope;  // the strictest one that is asked for
+  if (AsksForCheck(target, "serving")) scope = node::ReadinessScope::kServing;
+  if (AsksForCheck(target, "caught_up")) scope = node::ReadinessScope::kThisNode;
+  if (AsksForCheck(target, "strict")) scope = node::ReadinessScope::kAllVoters;
+  if (!scope) return done(ReadinessResponse({}));
+  door.CheckStrictReadiness(*scope, [&home, done](const Status& status) {
     home.Post([done, status] { done(ReadinessResponse(status)); });
   });
 }

@@ -68,6 +68,9 @@ class PlacementDesk : public PlacementPort {
   bool IsStale(ShardId shard, const ReplicaPlace& place) override {
     return restores_.IsStale(place.node, {shard, place.replica});
   }
+  bool IsCutOff(ShardId shard, NodeId node) override {
+    return leader_.Unreachable(node) && leader_.LeaderOf(shard) != node;
+  }
   bool IsStuck(ShardId shard, const ReplicaPlace& place) override {
     const ReplicaReport* report = leader_.monitor().ReportOf(shard, place);
     // A move's target is no member yet. It has the move's stall timeout.

@@ -49,6 +49,7 @@ void Relay::Send(NodeId to, RpcRequest request, bool two_relays, RpcReply reply)
     through = {};
     ways_.erase(way);
   }
+  if (const NodeId known = node_->control_worker().RelayFor(to)) through = known;
   if (through) {
     SOMETIMES(relay_carries_a_call_on);
     request = RelayedTo(to, std::move(request));

@@ -21,7 +21,7 @@ class Relay {
 
   // As Worker::Call on the control channel, straight or through another node. After silence the
   // next call to that node takes the other way; a way round that has served for a while is left
-  // for a try of the straight one.
+  // for a try of the straight one. A route that the PeerMonitor has verified comes first.
   void Call(NodeId to, RpcRequest request, RpcReply reply);
   // Serves a kRelay.
   void Forward(const RpcRequest& request, RpcReply reply);

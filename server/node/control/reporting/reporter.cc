@@ -81,6 +81,7 @@ void Reporter::Collect(Instant due) {
       figures_ = Sum(collection->report);
       collection->report.latencies = MeasureLatencies();
       collection->report.vitals = MeasureVitals(*collection);
+      collection->report.unreachable = peers_.Unreachable();
       collection->submit(std::move(collection->report));
     });
   });

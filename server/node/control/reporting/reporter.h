@@ -23,6 +23,7 @@
 #include "server/node/control/reporting/vitals_meter.h"
 #include "server/node/control/state/old_client_record.h"
 #include "server/node/control/state/token_keeper.h"
+#include "server/node/health/peer_monitor.h"
 #include "server/node/placement/report_changes.h"
 
 namespace decree::node {
@@ -33,14 +34,15 @@ class Reporter {
   using OnDuplicate = std::function<void(const std::string& reason)>;
 
   Reporter(ControlContext& node, Catalogs& catalogs, MapCache& maps, TokenKeeper& tokens,
-           RestoreGuard& restores, const ClockMonitor& clocks, PlacementLink& link,
-           OnDuplicate on_duplicate)
+           RestoreGuard& restores, const ClockMonitor& clocks, const PeerMonitor& peers,
+           PlacementLink& link, OnDuplicate on_duplicate)
       : node_(&node),
         catalogs_(catalogs),
         maps_(maps),
         tokens_(tokens),
         restores_(restores),
         clocks_(clocks),
+        peers_(peers),
         link_(link),
         on_duplicate_(std::move(on_duplicate)),
         old_clients_(node, catalogs) {}
@@ -69,6 +71,7 @@ class Reporter {
   TokenKeeper& tokens_;
   RestoreGuard& restores_;
   const ClockMonitor& clocks_;
+  const PeerMonitor& peers_;
   PlacementLink& link_;
   const OnDuplicate on_duplicate_;
   OldClientRecord old_clients_;
