@@ -33,9 +33,11 @@ def _demo(cluster):
 
 
 def _expect_reason(cluster, free_gb, arguments, words):
-    with _running(cluster, free_gb, *arguments) as (_, output):
-        wait_until(f"the reason {words!r}", lambda: words in output.read_text().partition(
-            "no progress for 10 s:")[2], 60)
+    with _running(cluster, free_gb, *arguments) as (process, output):
+        def told():
+            return words in output.read_text().partition("no progress for 10 s:")[2]
+        wait_until(f"the reason {words!r}", lambda: told() or process.poll() is not None, 60)
+        expect(told(), output.read_text())
 
 
 def test_the_demo_runs_with_50_of_1000_gb_free(cluster):
@@ -59,6 +61,10 @@ def test_a_drain_says_what_it_waits_for(cluster):
     first = cluster.first(2, "--replicas", "1")
     first.set(drain="off", rebalance="off")
     cluster.join()
+    # The placement group then has reasons of its own, which must not hide those of the shards.
+    wait_until("the placement group has grown", lambda: len(
+        first.get_json("/v1/admin/shards/placement")["replicas"]) == 2, 60)
+    cluster.wait_healthy()
     _expect_reason(cluster, 500, ("--endpoints", f"127.0.0.1:{first.rpc}", "--timeout", "20s",
                                   "node", "drain", "1", "--wait"), "drain is disabled")
 

@@ -25,7 +25,7 @@ json::value StallReporter::Ask(const char* method, const std::string& target) co
   return reply && reply->status < 400 ? json::parse(reply->body, malformed) : json::value();
 }
 
-// Most shards wait for the same reason, so one stands for each rule and each stage.
+// Most shards wait for the same reason, so one stands for all that differ only in numbers.
 std::string StallReporter::Explain() {
   const auto concerns = [this](const json::value& move) {
     return node_.empty() || Field(move, "from") == node_;
@@ -41,9 +41,11 @@ std::string StallReporter::Explain() {
   if (std::exchange(copied_bytes_, copied) < copied) return {};  // a large shard takes a while
   const json::value plan = Ask("POST", "/v1/admin/plan");
   for (const json::value& move : List(plan, "rejected")) {
-    if (concerns(move))
-      examples.emplace(Field(move, "rule"), "shard " + Field(move, "shard") + ": " +
-                                                DisplayField(move, "reason", Format::kTable));
+    if (!concerns(move)) continue;
+    const std::string reason = DisplayField(move, "reason", Format::kTable);
+    std::string kind = reason;
+    std::erase_if(kind, [](char c) { return c >= '0' && c <= '9'; });
+    examples.emplace(std::move(kind), "shard " + Field(move, "shard") + ": " + reason);
   }
   std::string lines;
   for (const auto& [kind, example] : examples) lines += "  " + Printable(example) + '\n';
