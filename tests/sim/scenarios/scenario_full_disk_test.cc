@@ -114,6 +114,16 @@ TEST_F(OutdatedFullDisksTest, ALeaderThatCannotHearOfFreedSpaceStepsDown) {
 TEST_F(OutdatedFullDisksTest, ElectedAgainItRefusesInsteadOfSteppingDown) {
   KeepBusyWithOthersAt(SpacePressure::kFull);
   EXPECT_EQ(cluster_->Put(third_, "second", "v").code, Errc::kNoSpace);
+  // It has stepped down once, and any voter can win an election.
+  for (int i = 0; i < 20 && AwaitLeader(0) != leader_; ++i) {
+    const MachineId winner = AwaitLeader(0);
+    cluster_->network().CutBothWays({winner}, OthersThan(winner));
+    Delete(1 + 2 + 3 - leader_ - winner, "old");
+    cluster_->network().HealAll();
+    world_.RunFor(200 * kMillis);
+  }
+  ASSERT_EQ(AwaitLeader(0), leader_);
+  EXPECT_EQ(cluster_->Put(third_, "second", "v").code, Errc::kNoSpace);
   EXPECT_EQ(AwaitLeader(0), leader_);
 }
 
