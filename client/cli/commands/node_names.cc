@@ -11,10 +11,11 @@ namespace {
 
 // A container that has lost its volume returns under a new ID, and its name then means that one.
 bool IsReplaced(const json::value& node, const json::array& nodes) {
-  return Field(node, "state") != "up" && std::ranges::any_of(nodes, [&](const json::value& other) {
-           return Number(other, "id") > Number(node, "id") && Field(other, "state") != "removed" &&
-                  At(other, "name") == At(node, "name") && At(other, "rpc") == At(node, "rpc");
-         });
+  if (Field(node, "state") == "up" || !At(node, "rpc").is_string()) return false;
+  return std::ranges::any_of(nodes, [&](const json::value& other) {
+    return Number(other, "id") > Number(node, "id") && Field(other, "state") != "removed" &&
+           At(other, "name") == At(node, "name") && At(other, "rpc") == At(node, "rpc");
+  });
 }
 
 }  // namespace
