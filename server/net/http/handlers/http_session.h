@@ -42,7 +42,7 @@ class HttpSessions {
  private:
   std::string HashOf(std::string_view unchecked_id, bool by_prefix) const;  // hexadecimal
   std::optional<std::uint64_t> ClientOf(std::string_view id) const;         // none: another owner's
-  std::string NewIdMember(WallMs issued_ms) const;  // "session":"..."
+  std::string NewIdMember(WallMs issued_ms) const;                          // "session":"..."
 
   const NodeDoor& node_;
   Executor& executor_;
