@@ -126,6 +126,15 @@ def test_the_released_package_passes_its_tests_with_new_nodes(cluster):
     _run_python_tests(cluster, release.SOURCE, "--modules", "calls", "faults", "transact")
 
 
+# The mock nodes of 0.4.0 take every POST for the write under test. A real node of that release
+# answers a request for a session with 404.
+_MOCKS_WITHOUT_SESSIONS = """
+def proxy(handle, scripted=proxy):
+    return scripted(lambda request: request.respond(404, b"")
+                    if request.path.startswith("/v1/sessions") else handle(request))
+"""
+
+
 def test_the_new_package_passes_the_released_tests(cluster):
     _python()
     root = Path(cluster.path("release"))
@@ -133,6 +142,9 @@ def test_the_new_package_passes_the_released_tests(cluster):
     shutil.rmtree(root / "client/python")
     shutil.copytree(ROOT / "client/python", root / "client/python")
     shutil.copy(ROOT / "CMakeLists.txt", root)  # A test compares the package's version with it.
+    if release.LEVEL == 4:
+        with (root / "tests/recipes/mock_proxy.py").open("a") as mocks:
+            mocks.write(_MOCKS_WITHOUT_SESSIONS)
     for module in root.glob("tests/python/test_*.py"):
         text = module.read_text()
         private = [test.name for test in ast.parse(text).body
