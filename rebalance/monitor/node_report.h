@@ -126,16 +126,16 @@ struct NodeReport {
   NodeRecord node;
   std::vector<DiskReport> disks;
   std::vector<ReplicaReport> replicas;
-  std::uint64_t map_version = 0;         // what this node has
-  double move_share = 1;                 // only releases before 0.3.0 change or read it
-  std::string admin_http;                // host:port of its administration, if that has its own
-  TokensVersion tokens;                  // what this node has
-  bool guarded = false;                  // its doors ask who comes
-  NodeLatencies latencies;               // travel in Level3Report
-  NodeSplitReport split = {};            // likewise
-  std::vector<LimitUsage> limits;        // for each of kShardLimits; travel in Level4Report
-  NodeVitals vitals = {};                // travels in Level5Report
-  std::vector<NodeId> unreachable = {};  // peers, by a direct call; travel in Level6Report
+  std::uint64_t map_version = 0;    // what this node has
+  double move_share = 1;            // only releases before 0.3.0 change or read it
+  std::string admin_http;           // host:port of its administration, if that has its own
+  TokensVersion tokens;             // what this node has
+  bool guarded = false;             // its doors ask who comes
+  NodeLatencies latencies;          // travel in Level3Report
+  NodeSplitReport split = {};       // likewise
+  std::vector<LimitUsage> limits;   // for each of kShardLimits; travel in Level4Report
+  NodeVitals vitals = {};           // travels in Level5Report
+  std::vector<NodeId> unreachable;  // peers, by a direct call; travel in Level6Report
   DECREE_FIELDS(node, disks, replicas, map_version, move_share, admin_http, tokens, guarded)
 };
 

@@ -6,6 +6,7 @@
 #include "kv/auth/token.h"
 #include "kv/base/check.h"
 #include "kv/base/hex.h"
+#include "kv/routing/idempotency.h"
 
 namespace decree::net {
 namespace {

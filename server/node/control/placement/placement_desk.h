@@ -38,7 +38,7 @@ class PlacementDesk : public PlacementPort {
   // kReport or kReportChanges. Sets `used` to the format level of its sender.
   Result<NodeReport> DecodeReport(const RpcRequest& request, FormatLevel* used);
   void OnReport(NodeReport report, FormatLevel used);
-  std::vector<NodeId> Suspects() const;  // that should be up and have not reported for a while
+  std::vector<NodeId> Suspects() const;  // that should be up, but are silent or unreachable
   bool HasSlowDisk(NodeId node) const { return leading_ && leader_.HasSlowDisk(node); }
   std::string EncodeShortage(const rebalance::PlacementState& state) const;  // empty: no full disk
   // None if this node does not lead the placement group.
