@@ -4,6 +4,7 @@ import contextlib
 import gc
 import itertools
 import signal
+import socket
 import threading
 import types
 from concurrent.futures import ThreadPoolExecutor
@@ -202,6 +203,28 @@ def test_connections_stay_bounded_while_all_nodes_stall(cluster):
 
     nodes = cluster.of(2, 1)
     asyncio.run(main())
+
+
+def test_calls_share_a_stalled_name_lookup(_):
+    def look_up(host, *arguments, flags=0, **options):
+        if not flags:
+            lookups.append(host)
+            answers.wait()
+        return real(host, *arguments, flags=flags, **options)
+
+    async def main():
+        async with decree.AsyncClient(f"localhost:{server.http}", timeout=600) as db:
+            patient = asyncio.gather(*(db.get("k") for _ in range(50)))
+            with raises(decree.Unavailable):
+                await db.get("k", timeout=0.3)
+            started = len(lookups)
+            answers.set()
+            equal(({item.text for item in await patient}, started), ({"v"}, 1))
+
+    real, lookups, answers = socket.getaddrinfo, [], threading.Event()
+    with proxy(lambda request: request.respond(200, b"v", '"1"')) as server, \
+            mock.patch("socket.getaddrinfo", look_up):
+        asyncio.run(main())
 
 
 def test_stalled_calls_do_not_block_the_others(_):

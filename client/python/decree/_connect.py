@@ -9,10 +9,16 @@ import time
 from collections.abc import Sequence
 from typing import Any
 
-from ._fork import closed_in_children
+from ._fork import PerProcess, closed_in_children
 from ._http import WOULD_BLOCK, wait_for
 from ._io import block
-from ._steps import Steps, Wait
+from ._steps import Steps, Wait, pauses, sleep
+
+_LOOKUP_POLL_S = 0.02
+_Outcome = list[Sequence[Any] | OSError]  # Empty until the lookup has ended.
+
+# A lookup cannot be cancelled, and holds a thread and descriptors. So calls share a running one.
+_lookups: PerProcess[dict[bytes, _Outcome]] = PerProcess(dict)
 
 
 def connect(host: bytes, port: int, tls: ssl.SSLContext | None, timeout_s: float,
@@ -36,7 +42,21 @@ def connect(host: bytes, port: int, tls: ssl.SSLContext | None, timeout_s: float
 def _resolve(host: bytes, until: float) -> Steps[Sequence[Any]]:
     with contextlib.suppress(socket.gaierror):
         return socket.getaddrinfo(host, 0, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST)
-    outcome: list[Sequence[Any] | OSError] = []
+    if (outcome := _lookups.get().get(host)) is None:
+        outcome = []
+        yield from _look_up(host, outcome, until)
+    backoff = pauses(_LOOKUP_POLL_S)
+    while not outcome:
+        if time.monotonic() >= until:
+            raise TimeoutError("the name lookup timed out")
+        yield from sleep(next(backoff))
+    if isinstance(outcome[0], OSError):
+        raise outcome[0]
+    return outcome[0]
+
+
+def _look_up(host: bytes, outcome: _Outcome, until: float) -> Steps[None]:
+    lookups = _lookups.get()
     done, signal = (closed_in_children(end) for end in socket.socketpair())
 
     def look_up() -> None:
@@ -45,17 +65,17 @@ def _resolve(host: bytes, until: float) -> Steps[Sequence[Any]]:
                 outcome.append(socket.getaddrinfo(host, 0, type=socket.SOCK_STREAM))
             except OSError as error:
                 outcome.append(error)
+            finally:
+                lookups.pop(host, None)
 
     with done:
+        lookups[host] = outcome
         try:
             threading.Thread(target=look_up, name="decree-lookup", daemon=True).start()
         except RuntimeError:  # An exit handler cannot start threads.
             look_up()
         while not outcome:
             yield wait_for(done, until, False)
-    if isinstance(outcome[0], OSError):
-        raise outcome[0]
-    return outcome[0]
 
 
 def _open(family: int, address: Any, until: float) -> Steps[socket.socket]:
