@@ -68,6 +68,7 @@ class Replica::Core {
   std::optional<Member> leader() const { return leader_; }
   std::optional<Slot> DurableChosenOf(ReplicaId member) const;
   std::optional<Instant> HeardAt(ReplicaId member) const;
+  Slot VotedBy(ReplicaId member) const;
   bool HandingOver() const { return role_ == Role::kLeader && lead_.transfer.has_value(); }
   std::optional<Instant> LeaseUntil() const;
   std::optional<Instant> ReadsUntil() const;

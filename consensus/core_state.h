@@ -9,7 +9,6 @@
 #include "consensus/messages.h"
 #include "consensus/output.h"
 #include "consensus/read_lease.h"
-#include "consensus/vote_lag.h"
 
 namespace decree::consensus {
 
@@ -36,7 +35,6 @@ struct Peer {
   std::uint64_t slept_round = 0;    // the last round that it answered asleep
   Instant heard_at;                 // last answer in this ballot
   Instant progress_at;              // `voted` rose, or something was sent after nothing was open
-  VoteLag lag;                      // not hashed: the model checker grants to slow voters too
   DECREE_FIELDS(member, voter, added, voted, next, durable_chosen, reported, parked_learn,
                 acked_round, granted_round, slept_round, heard_at.ns, progress_at.ns)
 };

@@ -28,6 +28,11 @@ std::optional<Instant> Replica::Core::HeardAt(ReplicaId member) const {
   return peer->heard_at;
 }
 
+Slot Replica::Core::VotedBy(ReplicaId member) const {
+  const Peer* peer = FindPeer(member);
+  return peer != nullptr ? peer->voted : Slot{};
+}
+
 std::optional<ChosenDecree> Replica::Core::ChosenAt(Slot slot) const {
   const SlotLog::Entry* entry = slot <= chosen_ ? log_.Find(slot) : nullptr;
   if (entry == nullptr) return std::nullopt;

@@ -111,7 +111,6 @@ void Replica::Core::OnReadLeaseRequest(const Member& from, const ReadLeaseReques
   Peer* peer = FindPeer(from.id);
   if (peer == nullptr || !peer->voter) return;
   NoteActivity();
-  if (options_.refuses_slow_holders && !peer->lag.AllowsLease(now_)) return;
   std::optional<Instant> until = LeaseUntil();
   if (!until || lead_.transfer) return;
   if (DECREE_BUG(READ_LEASE_OUTLASTS_LEADERS)) until = now_ + options_.lease;

@@ -173,13 +173,13 @@ void Replica::Core::NotePeer(Peer& peer, Slot voted, Slot durable_chosen) {
   }
 }
 
-// The peer answers but its acknowledgements stand still: what it was sent is lost.
+// The peer answers but its acknowledgements stand still: what it was sent is lost, or its disk
+// hangs. It asks for chosen slots itself if it lacks them, so only the others are sent again.
 void Replica::Core::ResendIfStalled(Peer& peer) {
-  const Slot acknowledged = std::max(peer.voted, lead_.base);
-  const bool open = acknowledged.Next() < peer.next;
-  if (!open || now_ - peer.progress_at < options_.heartbeat) return;
+  const Slot first = std::max({peer.voted, lead_.base, chosen_}).Next();
+  if (first >= peer.next || now_ - peer.progress_at < options_.heartbeat) return;
   SOMETIMES(consensus_accepts_resent);
-  peer.next = acknowledged.Next();
+  peer.next = first;
   peer.progress_at = now_;
 }
 

@@ -98,7 +98,6 @@ Slot Replica::Core::ProposeSlot(const Decree& decree) {
   const Slot slot = lead_.next;
   lead_.next = slot.Next();
   StoreVote(slot, decree);
-  for (Peer& peer : lead_.peers) peer.lag.OnProposed(slot, now_);
   return slot;
 }
 
@@ -132,9 +131,8 @@ void Replica::Core::CountVotes() {
                    voted.end(), std::greater<>());
   const Slot by_quorum = std::min(voted[quorum - 1], lead_.next.Prev());
   Slot upto = by_quorum;
-  for (Peer& peer : lead_.peers) {
+  for (const Peer& peer : lead_.peers) {
     const bool holds = lead_.holders.Contains(peer.member.id);
-    peer.lag.OnVotes(by_quorum, peer.voted, holds, now_);
     if (holds && !DECREE_BUG(COMMIT_IGNORES_HOLDERS)) upto = std::min(upto, peer.voted);
   }
   if (std::max(upto, chosen_) < by_quorum) lead_.delayed = by_quorum;

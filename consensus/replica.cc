@@ -58,6 +58,7 @@ std::optional<Slot> Replica::DurableChosenOf(ReplicaId member) const {
   return core_->DurableChosenOf(member);
 }
 std::optional<Instant> Replica::HeardAt(ReplicaId member) const { return core_->HeardAt(member); }
+Slot Replica::VotedBy(ReplicaId member) const { return core_->VotedBy(member); }
 bool Replica::HandingOver() const { return core_->HandingOver(); }
 std::optional<Instant> Replica::LeaseUntil() const { return core_->LeaseUntil(); }
 std::optional<Instant> Replica::ReadsUntil() const { return core_->ReadsUntil(); }

@@ -37,8 +37,8 @@ struct Options {
   std::size_t max_page_bytes = 1u << 20;  // of a Promise, Accept or Learned message
   // Whether a leader grants read leases. If it was on before a restart, it must be on afterwards,
   // because it also makes a restarted leader wait for the leases that it may have granted.
+  // Writes wait for every holder, so the host must drop the requests of one that does not vote.
   bool grants_read_leases = false;
-  bool refuses_slow_holders = true;  // see vote_lag.h
 };
 
 enum class Role : std::uint8_t { kFollower, kPreCandidate, kCandidate, kLeader };
@@ -109,6 +109,7 @@ class Replica {
   std::optional<Slot> DurableChosenOf(
       ReplicaId member) const;                             // leader only: last report of a member
   std::optional<Instant> HeardAt(ReplicaId member) const;  // leader only: of that report
+  Slot VotedBy(ReplicaId member) const;                    // leader only: cumulative, in its ballot
   bool HandingOver() const;                                // leader with a transfer under way
   // A ready leader that may serve reads by itself, without a round: until then, on its clock.
   std::optional<Instant> LeaseUntil() const;

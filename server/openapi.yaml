@@ -1226,8 +1226,8 @@ components:
             properties:
               shard: {$ref: '#/components/schemas/ShardId'}
               move: {$ref: '#/components/schemas/Id'}
-              peer: {type: integer, description: 'With `link_down`, the node that `node` cannot reach'}
-              kind: {type: string, description: '`clock_skew`, `disk_full`, `disk_slow`, `link_down`, `node_slow`, `node_unreachable`, `node_unsteady`, `replica_stuck`, `shard_limit` or `zone_majority`; absent for an alarm about a move or differing replicas'}
+              peer: {type: integer, description: 'With `link_down` and `link_slow`, the other end of the link'}
+              kind: {type: string, description: '`clock_skew`, `disk_full`, `disk_slow`, `link_down`, `link_slow`, `node_slow`, `node_unreachable`, `node_unsteady`, `replica_damaged`, `replica_stuck`, `shard_limit` or `zone_majority`; absent for an alarm about a move or differing replicas'}
               limit: {type: string, description: 'For `shard_limit`, the name of the limit'}
               node: {type: [integer, 'null']}
               reason: {type: string}
@@ -1317,7 +1317,7 @@ components:
               node: {$ref: '#/components/schemas/Id'}
               disk: {$ref: '#/components/schemas/NullableId'}
               role: {type: string, enum: [voter, learner]}
-              state: {type: string, enum: [ok, node_down, not_open, disk_full, behind, unreachable], description: 'Whether it can take part in a new write. Absent before release 0.5.0'}
+              state: {type: string, enum: [ok, node_down, not_open, disk_full, behind, unreachable, disk_stalled, damaged], description: 'Whether it can take part in a new write. Absent before release 0.5.0'}
               applied: {type: [integer, 'null']}
         keys: {type: integer}
         bytes: {type: integer}
@@ -1500,7 +1500,7 @@ components:
         drain: {$ref: '#/components/schemas/Switch'}
         replicas: {type: integer, minimum: 1, maximum: 5, description: 'Replication factor; if it is even, one replica is a learner'}
         threshold_percent: {type: integer, minimum: 1, maximum: 100}
-        disk_high_percent: {type: integer, minimum: 0, maximum: 100, description: 'Replicas leave a disk above this while others have room. It is at least 10. Until it is set, 10 GiB free is enough, and from format level 6, setting 0 restores that. Below format level 5 it is absent, setting it returns 422, and 90 applies'}
+        disk_high_percent: {type: integer, minimum: 0, maximum: 100, description: 'Replicas leave a disk above this while others have room. It is at least 10. Until it is set, also to 90, replicas stay while 10 GiB are free, and from format level 6, setting 0 restores that. Below format level 5 it is absent, setting it returns 422, and 90 applies'}
         move_rate_bytes_per_s: {type: integer, minimum: 1024, maximum: 1099511627776}
         moves_per_disk: {type: integer, minimum: 1, maximum: 64, description: 'Maximum concurrent moves per disk in each direction. A shard under 64 MiB counts as a fraction of a move, at least 1/16'}
         dead_node_delay_s: {type: integer, minimum: 1}

@@ -294,6 +294,12 @@
       "an old client gets no final error from a shard that has split (X23)")                      \
   BUG(OLD_CLIENTS_IGNORED, "test", "rebalance/planner/split_planner.cc",                          \
       "a shard splits although an old client was served (X24)")                                   \
+  BUG(SICK_PEER_GETS_LEASES, "test", "server/node/replica/read/lease_gate.cc",                    \
+      "a leader grants read leases to a peer that is late or far")                                \
+  BUG(REPAIR_TAKES_OLD_SNAPSHOT, "test", "server/node/worker/replica_repair.cc",                  \
+      "damaged rows are replaced by a snapshot that lacks chosen slots")                          \
+  BUG(REPAIR_IGNORES_QUORUM, "test", "server/node/worker/replica_repair.cc",                      \
+      "a damaged replica closes for its repair although the shard needs its vote")                \
   BUG(CUT_LINK_NOT_BYPASSED, "test", "server/node/worker/worker.cc",                              \
       "a node keeps sending requests over a link that it knows to be cut")                        \
   BUG(HOT_TAG_IGNORED, "test", "rebalance/planner/split_planner.cc",                              \

@@ -170,6 +170,13 @@ class Engine {
   // with kBusy if the filter changes.
   virtual void RunCompactionFilter(Done done) = 0;
 
+  // `listener` hears when a read, a compaction or Verify cannot read a file. It runs
+  // on any thread while the engine exists, and must only post.
+  using DamageListener = std::function<void(const Error&)>;
+  virtual void SetDamageListener(DamageListener listener) = 0;
+  // Reads all files past the caches and compares their checksums, in the background, as Flush.
+  virtual void Verify(Done done) = 0;
+
   virtual std::uint64_t ApproximateBytes() const = 0;
   virtual std::uint64_t UnflushedBytes() const = 0;
 };

@@ -59,6 +59,10 @@ class RowBuffer : public Engine {
   void SetCompactionFilter(std::shared_ptr<const CompactionFilter> filter) override {
     engine_->SetCompactionFilter(std::move(filter));
   }
+  void SetDamageListener(DamageListener listener) override {
+    engine_->SetDamageListener(std::move(listener));
+  }
+  void Verify(Done done) override { engine_->Verify(std::move(done)); }
   void RunCompactionFilter(Done done) override { engine_->RunCompactionFilter(std::move(done)); }
   // A view that is right only for keys with the prefix. It copies a few buffered rows instead of
   // handing on all, because each version of a hot key in the engine slows later scans. From the

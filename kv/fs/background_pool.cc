@@ -31,6 +31,17 @@ void RowsUse::EngineGone() {
   engine_alive_ = false;
 }
 
+void RowsUse::SetDamageListener(std::function<void(const Error&)> listener) {
+  const std::lock_guard lock(mutex_);
+  damage_listener_ = std::move(listener);
+}
+
+void RowsUse::OnReadError(const Error& error) {
+  if (error != Errc::kCorruption && error != Errc::kIo) return;
+  const std::lock_guard lock(mutex_);
+  if (engine_alive_ && damage_listener_) damage_listener_(error);
+}
+
 void RowsUse::DatabaseOpened() {
   const std::lock_guard lock(mutex_);
   ++databases_;

@@ -33,12 +33,17 @@ class RowsUse {
   // Waits for background jobs of a closed engine. kConflict if the engine or a view still holds on.
   Status AwaitClosed();
 
+  // As in Engine. Only errors that say that a file is unreadable are passed on.
+  void SetDamageListener(std::function<void(const Error&)> listener);
+  void OnReadError(const Error& error);
+
  private:
   mutable std::mutex mutex_;
   std::condition_variable changed_;
   bool engine_alive_ = true;
   std::size_t databases_ = 0;
   std::size_t jobs_ = 0;
+  std::function<void(const Error&)> damage_listener_;
 };
 
 class BackgroundPool {

@@ -147,7 +147,9 @@ std::vector<NodeId> Caller::Candidates(const Call& call) const {
 
 void Caller::SendAttempt(Call& call) {
   DECREE_CHECK(call.Is(DeliveryMode::kWrite) == (call.session != nullptr));
-  const NodeId target = ChooseTarget(call);
+  NodeId target = ChooseTarget(call);
+  if (call.attempts.sent == 0 && !call.queued_at)
+    target = table_.NearerThan(target, call.destination.shard);
   if (!target) {
     call.refusal.error = Error(Errc::kUnavailable, "the shard map lists no replica");
     table_.fetcher().FetchInBackground();
@@ -270,8 +272,10 @@ void Caller::LearnFrom(const Call& call, NodeId target, const RpcResponse& respo
   const bool served = response.code == Errc::kOk || response.code == Errc::kNotFound;
   if (served && !call.Is(DeliveryMode::kStaleRead) && target != call.attempts.local) {
     LeaderHint& leader = table_.LeaderOf(call.destination.shard);
-    leader.node = response.served_by ? response.served_by : target;  // the target may have relayed
-    (call.Writes() ? leader.wrote_at : leader.read_at) = executor_.Now();
+    const NodeId server = response.served_by ? response.served_by : target;  // it may have relayed
+    // A follower may answer a read, and a slow one would keep replacing a newer hint.
+    if (call.Writes() || !leader.node || leader.node == target) leader.node = server;
+    if (leader.node == server) (call.Writes() ? leader.wrote_at : leader.read_at) = executor_.Now();
   }
   // The courier's own refusals have no map version.
   const bool from_node = served || response.map_version != 0;

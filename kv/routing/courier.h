@@ -2,6 +2,7 @@
 #pragma once
 
 #include "kv/api/rpc.h"
+#include "kv/base/time.h"
 
 namespace decree {
 
@@ -17,6 +18,8 @@ class Courier {
   // The sender's own node, if a replica there can probably answer such a read instead of the
   // leader. Otherwise 0.
   virtual NodeId LocalReplica(ShardId /*shard*/, Consistency /*consistency*/) { return {}; }
+  // About how long a call to the node takes, and much longer if its link is bad. 0: unknown.
+  virtual Duration DistanceOf(NodeId /*node*/) { return {}; }
   // Called once for each linearizable read that a local replica could have answered.
   virtual void OnRead(ShardId /*shard*/) {}
 };

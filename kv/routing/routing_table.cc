@@ -11,6 +11,7 @@ namespace decree {
 
 RoutingTable::RoutingTable(Executor& executor, Courier& courier, const CallerOptions& options)
     : executor_(executor),
+      courier_(courier),
       fetcher_(std::make_shared<MapFetcher>(
           executor, courier, options,
           [this](std::shared_ptr<const ShardMap> map) { Adopt(std::move(map)); })) {}
@@ -84,6 +85,21 @@ void RoutingTable::UpdateRanges() {
   ShardRanges known = map_->ranges();
   for (const HeardSplit& heard : heard_splits_) known.Learn(heard.shard);
   if (!ranges_ || *ranges_ != known) ranges_ = std::make_shared<const ShardRanges>(known);
+}
+
+NodeId RoutingTable::NearerThan(NodeId node, ShardId shard) {
+  constexpr Duration kNoise = 10ms;
+  constexpr Duration kHintIsFreshFor = 1s;
+  const Duration distance = courier_.DistanceOf(node);
+  if (distance <= kNoise) return node;
+  const LeaderHint& hint = LeaderOf(shard);
+  const std::optional<Instant> served = std::max(hint.read_at, hint.wrote_at);
+  if (hint.node == node && served && executor_.Now() - *served < kHintIsFreshFor) return node;
+  const std::vector<NodeId> voters = NodesOf(shard, false);
+  const auto distance_of = [this](NodeId voter) { return courier_.DistanceOf(voter); };
+  const auto nearest = std::ranges::min_element(voters, {}, distance_of);
+  const bool much_nearer = nearest != voters.end() && 4 * distance_of(*nearest) + kNoise < distance;
+  return much_nearer ? *nearest : node;
 }
 
 std::vector<NodeId> RoutingTable::NodesOf(ShardId shard, bool with_learners) const {

@@ -51,6 +51,10 @@ class RoutingTable {
   const ShardEntry* EntryOf(ShardId shard) const;
   // The nodes of the shard's voters. Learners follow if they are wanted or there is no voter.
   std::vector<NodeId> NodesOf(ShardId shard, bool with_learners) const;
+  // Leaders leave a distant or sick node, and asking it whether it still leads is slow. So unless
+  // it has just served the shard, this returns a much nearer voter if there is one, and else
+  // `node`.
+  NodeId NearerThan(NodeId node, ShardId shard);
   LeaderHint& LeaderOf(ShardId shard) { return leaders_[shard]; }
   // Does nothing if another node has been recorded as the leader meanwhile.
   void ForgetLeader(ShardId shard, NodeId node);
@@ -64,6 +68,7 @@ class RoutingTable {
   void UpdateRanges();
 
   Executor& executor_;
+  Courier& courier_;
   const std::shared_ptr<MapFetcher> fetcher_;
   std::shared_ptr<const ShardMap> map_;
   std::shared_ptr<const ShardRanges> ranges_;

@@ -125,7 +125,11 @@ ClusterMonitor::Receipt ClusterMonitor::OnReport(const PlacementState& state, No
     if (!std::ranges::equal(received.report.replicas, report.replicas, SameExceptForHousekeeping))
       changed_ = true;
   }
-  health_.OnReport(node);
+  const HealthReport& before = received.report.health;
+  if (before.damaged != report.health.damaged ||
+      before.stalled_disks.size() != report.health.stalled_disks.size())
+    changed_ = true;
+  health_.OnReport(report, now);
   loads_.OnReport(report, now);
   received = {std::move(report), now};
   receipt.report = &received.report;
@@ -151,6 +155,7 @@ std::vector<ClusterMonitor::Proposal> ClusterMonitor::Tick(const PlacementState&
   if (health_.Tick(state, reports_, now, time_ms)) changed_ = true;
   loads_.Tick(now);
   WatchDisks(state, now);
+  WatchUselessDisks(state, now, time_ms);
   std::vector<Proposal> proposals;
   const auto propose = [&](NodeId node, PlacementChange change) {
     if (proposing_.insert(node).second) proposals.push_back({node, std::move(change)});
@@ -181,6 +186,41 @@ void ClusterMonitor::WatchDisks(const PlacementState& state, Instant now) {
   }
   const auto recovered = [&](Incarnation disk) { return !high_disks_.at(disk).Active(now); };
   if (std::erase_if(recently_high_, recovered) > 0) changed_ = true;
+}
+
+// Their nodes keep reporting, so they are never called dead.
+void ClusterMonitor::WatchUselessDisks(const PlacementState& state, Instant now, WallMs time_ms) {
+  const std::chrono::seconds delay(state.settings().dead_node_delay_s);
+  std::set<Incarnation> abandoned;
+  for (const auto& [id, received] : reports_) {
+    const bool expected = Alive(id, now) && !state.Node(id)->maintained(time_ms);
+    const bool unreachable = Unreachable(id, now);
+    for (const DiskReport& disk : received.report.disks) {
+      if (!expected || !(unreachable || IsStalled(id, disk.incarnation))) {
+        useless_since_.erase(disk.incarnation);
+      } else if (now - useless_since_.try_emplace(disk.incarnation, now).first->second >
+                 std::max<Duration>(delay, options_.suspect_after * kDeadAfterWindows)) {
+        abandoned.insert(disk.incarnation);
+      }
+    }
+  }
+  if (std::exchange(abandoned_disks_, abandoned) != abandoned) changed_ = true;
+}
+
+// A stall that most nodes share leaves no better place to go to.
+bool ClusterMonitor::IsStalled(NodeId node, Incarnation disk) const {
+  const auto received = reports_.find(node);
+  return received != reports_.end() && IsUnhealthy(node) &&
+         std::ranges::count(received->second.report.health.stalled_disks, disk,
+                            &StalledDisk::disk) > 0;
+}
+
+const DamagedReplica* ClusterMonitor::DamageOf(ShardId shard, const ReplicaPlace& place) const {
+  const auto received = reports_.find(place.node);
+  if (received == reports_.end()) return nullptr;
+  const std::vector<DamagedReplica>& all = received->second.report.health.damaged;
+  const auto found = std::ranges::find(all, ReplicaKey{shard, place.replica}, &DamagedReplica::key);
+  return found == all.end() ? nullptr : &*found;
 }
 
 const ReplicaReport* ClusterMonitor::ReportOf(ShardId shard, const ReplicaPlace& place) const {
@@ -220,6 +260,7 @@ bool ClusterMonitor::Silent(NodeId node, Instant now) const {
 }
 
 bool ClusterMonitor::Unreachable(NodeId node, Instant now) const {
+  if (links_.empty()) return false;
   std::set<NodeId> alive;
   for (const auto& [id, received] : reports_) {
     if (Alive(id, now)) alive.insert(id);
@@ -314,6 +355,7 @@ ClusterView ClusterMonitor::View(const PlacementState& state, Instant now, WallM
     for (const DiskReport& disk : received->second.report.disks) {
       view.disk_used_bytes[disk.incarnation] = disk.used_bytes;
       if (disk.full() && !disk.failed) view.full_disks.insert(disk.incarnation);
+      if (IsStalled(id, disk.incarnation)) view.stalled_disks.insert(disk.incarnation);
     }
     const auto& vitals = received->second.report.vitals.disks;
     view.disk_vitals.insert(vitals.begin(), vitals.end());
@@ -333,6 +375,7 @@ ClusterView ClusterMonitor::View(const PlacementState& state, Instant now, WallM
   health_.AddTo(view);
   links_.AddTo(view);
   view.recently_high_disks = recently_high_;
+  view.abandoned_disks = abandoned_disks_;
   loads_.AddTo(view);
   return view;
 }
@@ -399,6 +442,10 @@ void ClusterMonitor::AddMembers(ClusterView& view, const ShardRecord& shard,
     if (!Alive(place.node, now) ||
         (newcomers.contains(key) && (report == nullptr || !report->voter)))
       continue;
+    if (const DamagedReplica* damage = DamageOf(shard.id, place)) {
+      view.damaged.insert(key);
+      if (damage->stuck_on != Errc::kOk) view.stuck[key] = damage->stuck_on;
+    }
     if (report == nullptr) {
       view.unreported.insert(key);
       continue;

@@ -61,7 +61,10 @@ class ClusterMonitor {
   // Members that have not reported within suspect_after, or are unreachable.
   std::vector<NodeId> Suspects(const PlacementState& state, Instant now) const;
   bool Unreachable(NodeId node, Instant now) const;  // it reports, but is cut off from most nodes
-  bool HasSlowDisk(NodeId node) const { return health_.HasSlowDisk(node); }
+  bool IsCut(NodeId from, NodeId to) const { return links_.IsCut(from, to); }
+  bool IsStalled(NodeId node, Incarnation disk) const;
+  const DamagedReplica* DamageOf(ShardId shard, const ReplicaPlace& place) const;  // may be null
+  bool IsUnhealthy(NodeId node) const { return health_.IsUnhealthy(node); }
   // Nodes that should be up but are not alive. Nothing may be planned without them.
   std::vector<NodeId> Unheard(const PlacementState& state, Instant now) const;
   // Until this is false, the monitor would call nodes down that are not.
@@ -78,6 +81,7 @@ class ClusterMonitor {
   void AddMembers(ClusterView& view, const ShardRecord& shard,
                   const std::set<ReplicaKey>& newcomers, Instant now) const;
   void WatchDisks(const PlacementState& state, Instant now);
+  void WatchUselessDisks(const PlacementState& state, Instant now, WallMs time_ms);
 
   Options options_;
   Instant started_;
@@ -90,7 +94,9 @@ class ClusterMonitor {
   HealthTracker health_;
   LinkTracker links_;
   std::map<Incarnation, Probation> high_disks_;
-  std::set<Incarnation> recently_high_;  // those of them whose probation is running
+  std::set<Incarnation> recently_high_;           // those of them whose probation is running
+  std::map<Incarnation, Instant> useless_since_;  // stalled, or on an unreachable node
+  std::set<Incarnation> abandoned_disks_;
   ShardEstimates estimates_;
   LoadTracker loads_{started_};
   Instant smoothed_at_;

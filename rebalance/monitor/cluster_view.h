@@ -51,6 +51,8 @@ struct NodeHealth {
   Duration own{};
   Duration peers{};
   std::uint32_t silences = 0;
+  enum class Cause : std::uint8_t { kLatency, kStall, kLateAnswers };  // of being slow
+  Cause cause = Cause::kLatency;
 
   bool unhealthy() const { return state >= State::kSlow; }
 };
@@ -94,6 +96,11 @@ struct ClusterView {
   std::set<std::pair<NodeId, NodeId>>
       cut_links;                 // both report, but the first cannot call the second
   std::set<NodeId> unreachable;  // cut off from most other nodes
+  std::set<std::pair<NodeId, NodeId>> slow_links;  // often delayed, between two healthy nodes
+  std::set<Incarnation> stalled_disks;
+  // Stalled or unreachable for dead_node_delay_s: their replicas are replaced.
+  std::set<Incarnation> abandoned_disks;
+  std::set<ReplicaKey> damaged;
 
   // Each node sends its messages on connections of its own, so votes need both directions.
   bool Linked(NodeId a, NodeId b) const {

@@ -18,6 +18,12 @@ using HealthState = NodeHealth::State;
 constexpr int kSlowFactor = 5;
 constexpr Duration kSlowMargin = 20ms;
 constexpr Duration kSlowFor = 5s;
+// Stalls and late answers have already lasted when they are reported. This only lets the other
+// nodes say that they see the same.
+constexpr Duration kReportedFaultFor = 1500ms;
+constexpr Duration kLongLinkFor = 4s;
+constexpr std::uint32_t kSaturatedPercent = 70;
+constexpr Duration kSaturationExplainsFor = 15s;
 constexpr Duration kSilencesWithin = 2min;
 
 double ServedOpsPerSecond(const NodeReport& report) {
@@ -37,6 +43,32 @@ bool ServesMoreThanPeers(const HealthTracker::Reports& reports, NodeId node) {
   return 2 * comparable < std::ssize(reports) - 1;
 }
 
+// A read's latency includes the device's queue. On a disk that is much busier than those of most
+// peers, only the time between two reads is certain to be its own.
+Duration WithoutQueueing(const HealthTracker::Reports& reports, NodeId node, Duration latency) {
+  const std::uint64_t own = reports.at(node).report.health.disk_reads_per_s;
+  const auto comparable = std::ranges::count_if(reports, [&](const auto& peer) {
+    return peer.first != node && own / 2 <= peer.second.report.health.disk_reads_per_s;
+  });
+  if (2 * comparable >= std::ssize(reports) - 1) return latency;
+  return std::min(latency, Duration(static_cast<std::int64_t>(std::nano::den / own)));
+}
+
+// Neither distance nor load makes a link much slower than the way through a third node.
+bool IsSlowerThanDetour(const HealthTracker::Reports& reports, const NodeReport& from,
+                        const PeerRoundTrip& link) {
+  constexpr std::uint64_t kMarginUs = 10'000;
+  if (link.round_trip_us <= kMarginUs || std::ranges::count(from.health.unreachable, link.peer) > 0)
+    return false;
+  const auto nearest = std::ranges::min(from.latencies.peers, {}, &PeerRoundTrip::round_trip_us);
+  const auto third = reports.find(nearest.peer);
+  if (third == reports.end()) return false;
+  const std::vector<PeerRoundTrip>& onwards = third->second.report.latencies.peers;
+  const auto second = std::ranges::find(onwards, link.peer, &PeerRoundTrip::peer);
+  return second != onwards.end() &&
+         link.round_trip_us > 2 * (nearest.round_trip_us + second->round_trip_us) + kMarginUs;
+}
+
 }  // namespace
 
 std::string_view NameOf(NodeHealth::State state) {
@@ -49,6 +81,11 @@ std::string Describe(NodeId node, const NodeHealth& health) {
   const std::string name = "node " + ToString(node);
   if (health.state == HealthState::kUnsteady) {
     return name + " is unsteady: it went silent " + std::to_string(health.silences) + " times";
+  }
+  if (health.cause == NodeHealth::Cause::kStall)
+    return name + " is slow: one of its disks has hung";
+  if (health.cause == NodeHealth::Cause::kLateAnswers) {
+    return name + " is slow: its answers are often delayed, by lost packets or by pauses";
   }
   constexpr std::array kKinds = {"a sync took ", "a disk read took ", "its event loop lagged by "};
   return name + " is slow: " + kKinds.at(static_cast<std::size_t>(health.kind)) +
@@ -72,12 +109,107 @@ std::map<NodeId, NodeHealth> HealthTracker::FindSlowNodes(const Reports& reports
     std::ranges::sort(latencies);
     const Duration peers = latencies[(latencies.size() - 1) / 2].first;
     for (const auto& [own, id] : latencies) {
-      if (own < kSlowFactor * peers || own < peers + kSlowMargin) continue;
+      const Duration least = kind == LatencyKind::kRead ? WithoutQueueing(reports, id, own) : own;
+      if (least < kSlowFactor * peers || least < peers + kSlowMargin) continue;
       if (kind == LatencyKind::kEventLoop && ServesMoreThanPeers(reports, id)) continue;
       slow.try_emplace(id, NodeHealth{.kind = kind, .own = own, .peers = peers});
     }
   }
   return slow;
+}
+
+void HealthTracker::OnReport(const NodeReport& report, Instant now) {
+  Node& node = nodes_[report.node.id];
+  node.missed = {};
+  node.stopped = report.health.stopping;
+  const auto saturated = [](std::uint32_t percent) { return percent >= kSaturatedPercent; };
+  if (std::ranges::any_of(report.vitals.busy_percents, saturated))
+    node.saturated_until = now + kSaturationExplainsFor;
+}
+
+// From a node to the peer that answers it late. Load would only follow the leaders to another node.
+std::set<HealthTracker::Link> HealthTracker::FindComplaints(const Reports& reports,
+                                                            Instant now) const {
+  std::set<Link> complaints;
+  for (const auto& [id, received] : reports) {
+    if (IsSilent(nodes_.at(id))) continue;
+    for (const NodeId peer : received.report.health.late) {
+      if (reports.contains(peer) && now >= nodes_.at(peer).saturated_until)
+        complaints.emplace(id, peer);
+    }
+  }
+  return complaints;
+}
+
+// The nodes notice a new delay at different times, so a difference counts only if it lasts.
+std::set<HealthTracker::Link> HealthTracker::FindLongLinks(const Reports& reports, Instant now) {
+  std::map<Link, Instant> since;
+  std::set<Link> lasting;
+  for (const auto& [id, received] : reports) {
+    for (const PeerRoundTrip& trip : received.report.latencies.peers) {
+      if (!IsSlowerThanDetour(reports, received.report, trip) || !reports.contains(trip.peer) ||
+          IsSilent(nodes_.at(id)))
+        continue;
+      const Link link{id, trip.peer};
+      since[link] = long_since_.try_emplace(link, now).first->second;
+      if (now - since[link] >= kLongLinkFor) lasting.insert(link);
+    }
+  }
+  long_since_ = std::move(since);
+  return lasting;
+}
+
+std::map<NodeId, NodeHealth> HealthTracker::FindSuspects(const Reports& reports,
+                                                         const std::set<Link>& complaints) const {
+  std::map<NodeId, NodeHealth> suspects = FindSlowNodes(reports);
+  const auto peers = static_cast<std::ptrdiff_t>(CountReporting(reports)) - 1;
+  for (const auto& [id, received] : reports) {
+    if (IsSilent(nodes_.at(id))) continue;
+    const auto accusers = std::ranges::count(complaints, id, &Link::second);
+    if (!received.report.health.stalled_disks.empty()) {
+      suspects[id] = {.cause = NodeHealth::Cause::kStall};
+    } else if (accusers >= 2 && 2 * accusers >= peers) {
+      suspects.try_emplace(id, NodeHealth{.cause = NodeHealth::Cause::kLateAnswers});
+    }
+  }
+  return suspects;
+}
+
+std::size_t HealthTracker::CountReporting(const Reports& reports) const {
+  return static_cast<std::size_t>(std::ranges::count_if(
+      reports, [this](const auto& report) { return !IsSilent(nodes_.at(report.first)); }));
+}
+
+// Keeps the slow nodes a minority. One that is only on probation makes room for a new suspect.
+bool HealthTracker::MayBecomeSlow(std::size_t members, std::size_t suspects) {
+  const std::size_t most = members == 2 ? 1 : (members - 1) / 2;
+  if (suspects > most) return false;
+  const auto is_slow = [](const auto& node) {
+    return node.second.health.state == HealthState::kSlow;
+  };
+  if (std::cmp_less(std::ranges::count_if(nodes_, is_slow), most)) return true;
+  const auto recovered = std::ranges::find_if(
+      nodes_, [&](const auto& node) { return is_slow(node) && node.second.slow_since == kNever; });
+  if (recovered == nodes_.end()) return false;
+  recovered->second.probation = {};
+  recovered->second.health.state = HealthState::kHealthy;
+  return true;
+}
+
+// Both ends must complain. A node that is slow itself sees no difference between its peers.
+bool HealthTracker::JudgeLinks(const std::set<Link>& complaints, Instant now) {
+  for (const auto& [from, to] : complaints) {
+    if (from < to && complaints.contains({to, from})) links_[{from, to}].OnFault(now);
+  }
+  std::erase_if(links_, [&](const auto& link) {
+    return !link.second.Remembered(now) || IsUnhealthy(link.first.first) ||
+           IsUnhealthy(link.first.second);
+  });
+  std::set<Link> slow;
+  for (const auto& [link, probation] : links_) {
+    if (probation.Active(now)) slow.insert(link);
+  }
+  return std::exchange(slow_links_, slow) != slow;
 }
 
 // Returns whether the present silence is a repeated one. One restart is no fault.
@@ -101,7 +233,8 @@ bool HealthTracker::Tick(const PlacementState& state, const Reports& reports, In
     node.missed += elapsed;
     if (record.state == NodeState::kUp) reporting_minus_silent += IsSilent(node) ? -1 : 1;
   }
-  const std::map<NodeId, NodeHealth> slow = FindSlowNodes(reports);
+  std::set<Link> complaints = FindComplaints(reports, now);
+  const std::map<NodeId, NodeHealth> slow = FindSuspects(reports, complaints);
   bool changed = false;
   for (const auto& [id, record] : state.nodes()) {
     Node& node = nodes_[id];
@@ -109,14 +242,21 @@ bool HealthTracker::Tick(const PlacementState& state, const Reports& reports, In
     const HealthState before = health.state;
     const auto measured = slow.find(id);
     node.slow_since = measured == slow.end() ? kNever : std::min(node.slow_since, now);
-    const bool is_slow = node.slow_since != kNever && now - node.slow_since >= kSlowFor;
+    const bool lasts =
+        measured != slow.end() &&
+        now - node.slow_since >=
+            (measured->second.cause == NodeHealth::Cause::kLatency ? kSlowFor : kReportedFaultFor);
+    const bool is_slow = lasts && (before == HealthState::kSlow ||
+                                   MayBecomeSlow(CountReporting(reports), slow.size()));
     node.silence_counted = node.silence_counted && IsSilent(node);
-    const bool expected = record.state == NodeState::kUp && !record.maintained(time_ms);
+    const bool expected =
+        record.state == NodeState::kUp && !record.maintained(time_ms) && !node.stopped;
     const bool flaps =
         IsSilent(node) && expected && reporting_minus_silent > 0 && CountSilence(node, now);
     if (is_slow) {
       const NodeHealth& found = measured->second;
-      health = {HealthState::kSlow, {}, found.kind, found.own, found.peers, health.silences};
+      health = {HealthState::kSlow, {},         found.kind, found.own, found.peers,
+                health.silences,    found.cause};
     } else if (flaps) {
       SOMETIMES(node_found_unsteady);
       health.state = HealthState::kUnsteady;
@@ -127,16 +267,17 @@ bool HealthTracker::Tick(const PlacementState& state, const Reports& reports, In
     health.probation = is_slow || flaps ? Duration() : node.probation.Left(now);
     changed = changed || health.state != before;
   }
-  return changed;
+  complaints.merge(FindLongLinks(reports, now));
+  return JudgeLinks(complaints, now) || changed;
 }
 
-bool HealthTracker::HasSlowDisk(NodeId node) const {
+bool HealthTracker::IsUnhealthy(NodeId node) const {
   const auto found = nodes_.find(node);
-  return found != nodes_.end() && found->second.health.state == NodeHealth::State::kSlow &&
-         found->second.health.kind != LatencyKind::kEventLoop;
+  return found != nodes_.end() && found->second.health.unhealthy();
 }
 
 void HealthTracker::AddTo(ClusterView& view) const {
+  view.slow_links = slow_links_;
   for (const auto& [id, node] : nodes_) {
     if (node.health.state != HealthState::kHealthy) view.health[id] = node.health;
   }

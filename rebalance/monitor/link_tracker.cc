@@ -20,7 +20,7 @@ constexpr Duration kLinkForgivenAfter = 2min;
 
 bool LinkTracker::OnReport(const NodeReport& report, bool was_silent, Instant now) {
   const NodeId node = report.node.id;
-  for (const NodeId peer : report.unreachable) {
+  for (const NodeId peer : report.health.unreachable) {
     if (peer != node) links_.try_emplace({node, peer});
   }
   bool changed = false;
@@ -29,7 +29,7 @@ bool LinkTracker::OnReport(const NodeReport& report, bool was_silent, Instant no
     if (from != node && to != node) continue;
     const bool was_cut = link.cut;
     const bool complains =
-        from == node ? std::ranges::count(report.unreachable, to) > 0 : link.complains;
+        from == node ? std::ranges::count(report.health.unreachable, to) > 0 : link.complains;
     if (std::exchange(link.complains, complains) != complains || was_silent) link.since = now;
     DECREE_CHECK(now >= link.since);
     if (!was_cut && complains && to == node && now - link.since >= kComplaintUntilCut) {
@@ -64,6 +64,11 @@ std::set<NodeId> LinkTracker::UnreachableNodes(const std::set<NodeId>& alive) co
     if (2 * peers.size() > alive.size() - 1) nodes.insert(node);
   }
   return 2 * nodes.size() < alive.size() ? nodes : std::set<NodeId>();
+}
+
+bool LinkTracker::IsCut(NodeId from, NodeId to) const {
+  const auto link = links_.find({from, to});
+  return link != links_.end() && link->second.cut;
 }
 
 void LinkTracker::AddTo(ClusterView& view) const {

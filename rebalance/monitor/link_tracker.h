@@ -18,6 +18,8 @@ class LinkTracker {
   void AddTo(ClusterView& view) const;
   // Those of the nodes `alive` that most of the others are cut off from. They are a minority.
   std::set<NodeId> UnreachableNodes(const std::set<NodeId>& alive) const;
+  bool IsCut(NodeId from, NodeId to) const;
+  bool empty() const { return links_.empty(); }  // no link has been in doubt lately
 
  private:
   struct Link {

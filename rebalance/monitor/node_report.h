@@ -122,20 +122,48 @@ struct NodeSplitReport {
   DECREE_FIELDS(workers, old_client)
 };
 
+struct StalledDisk {
+  Incarnation disk;
+  LatencyKind kind = LatencyKind::kSync;  // of the operation that does not finish
+  std::uint64_t ms = 0;
+  bool operator==(const StalledDisk&) const = default;
+  DECREE_FIELDS(disk, kind, ms)
+};
+
+struct DamagedReplica {
+  ReplicaKey key;
+  Incarnation disk;
+  Errc stuck_on = Errc::kOk;  // the repair keeps failing, so it should be rebuilt elsewhere
+  bool operator==(const DamagedReplica&) const = default;
+  DECREE_FIELDS(key, disk, stuck_on)
+};
+
+// What format level 6 adds. It lists only what is not well, so that it stays small.
+struct HealthReport {
+  std::vector<NodeId> unreachable;  // peers, by a direct call
+  std::vector<NodeId> late;         // peers whose answers are often delayed
+  std::vector<StalledDisk> stalled_disks;
+  std::vector<DamagedReplica> damaged;  // in key order
+  std::uint64_t disk_reads_per_s = 0;   // at which the latency of reads was measured
+  bool stopping = false;                // this is the last report before a clean stop
+  bool operator==(const HealthReport&) const = default;
+  DECREE_FIELDS(unreachable, late, stalled_disks, damaged, disk_reads_per_s, stopping)
+};
+
 struct NodeReport {
   NodeRecord node;
   std::vector<DiskReport> disks;
   std::vector<ReplicaReport> replicas;
-  std::uint64_t map_version = 0;    // what this node has
-  double move_share = 1;            // only releases before 0.3.0 change or read it
-  std::string admin_http;           // host:port of its administration, if that has its own
-  TokensVersion tokens;             // what this node has
-  bool guarded = false;             // its doors ask who comes
-  NodeLatencies latencies;          // travel in Level3Report
-  NodeSplitReport split = {};       // likewise
-  std::vector<LimitUsage> limits;   // for each of kShardLimits; travel in Level4Report
-  NodeVitals vitals = {};           // travels in Level5Report
-  std::vector<NodeId> unreachable;  // peers, by a direct call; travel in Level6Report
+  std::uint64_t map_version = 0;   // what this node has
+  double move_share = 1;           // only releases before 0.3.0 change or read it
+  std::string admin_http;          // host:port of its administration, if that has its own
+  TokensVersion tokens;            // what this node has
+  bool guarded = false;            // its doors ask who comes
+  NodeLatencies latencies;         // travel in Level3Report
+  NodeSplitReport split = {};      // likewise
+  std::vector<LimitUsage> limits;  // for each of kShardLimits; travel in Level4Report
+  NodeVitals vitals = {};          // travels in Level5Report
+  HealthReport health = {};        // follows Level5Report
   DECREE_FIELDS(node, disks, replicas, map_version, move_share, admin_http, tokens, guarded)
 };
 

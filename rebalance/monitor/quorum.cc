@@ -14,10 +14,12 @@ Usability OwnUsability(const ClusterView& view, ShardId shard, const ReplicaPlac
   if (alive == view.alive.end() || !alive->second) return Usability::kNodeDown;
   const DiskRecord* disk = view.state->Disk(place);
   const bool disk_works = disk != nullptr && disk->state == DiskState::kOk;
+  if (view.damaged.contains({shard, place.replica})) return Usability::kDamaged;
   if (!disk_works || view.unreported.contains({shard, place.replica})) return Usability::kNotOpen;
   if (view.behind.contains({shard, place.replica})) return Usability::kBehind;
   // The placement group writes into the disk's reserve.
   const bool full = shard != kPlacementShard && view.full_disks.contains(place.disk);
+  if (!full && view.stalled_disks.contains(place.disk)) return Usability::kDiskStalled;
   return full ? Usability::kDiskFull : Usability::kUsable;
 }
 
@@ -53,8 +55,8 @@ Usability UsabilityOf(const ClusterView& view, ShardId shard, const ReplicaPlace
 }
 
 std::string_view NameOf(Usability usability) {
-  constexpr std::array kNames = {"ok",        "node_down", "not_open",
-                                 "disk_full", "behind",    "unreachable"};
+  constexpr std::array kNames = {"ok",     "node_down",   "not_open",     "disk_full",
+                                 "behind", "unreachable", "disk_stalled", "damaged"};
   return kNames.at(static_cast<std::size_t>(usability));
 }
 

@@ -17,7 +17,9 @@ enum class Usability : std::uint8_t {
   kNotOpen,
   kDiskFull,
   kBehind,
-  kUnreachable
+  kUnreachable,
+  kDiskStalled,
+  kDamaged
 };
 
 Usability UsabilityOf(const ClusterView& view, ShardId shard, const ReplicaPlace& place);

@@ -17,6 +17,12 @@ const std::string* DigestAt(const std::optional<ReplicaStatus>& status, Slot mar
   return status ? rebalance::DigestAt(*status, mark) : nullptr;
 }
 
+// A damaged replica says nothing about the shard's rows. Its own repair may wait for this move.
+const std::string* ReadableDigestAt(const std::optional<ReplicaStatus>& status, Slot mark) {
+  const std::string* digest = DigestAt(status, mark);
+  return digest != nullptr && digest->starts_with(kUnreadableDigest) ? nullptr : digest;
+}
+
 // One question to NextAction. What is chosen stays chosen: the configuration of whoever knows most
 // slots is the truth about what the shard's log has decided so far.
 class Situation {
@@ -275,8 +281,8 @@ Action Situation::Verify() const {
   if (!view_.mark) return Do(ActionKind::kMark, "no common slot yet");
   const std::string* ours = DigestAt(view_.target, view_.mark);
   if (!ours) return Wait("no digest of the target yet");
-  const std::string* source = DigestAt(view_.source, view_.mark);
-  const std::string* leader = DigestAt(view_.leader, view_.mark);
+  const std::string* source = ReadableDigestAt(view_.source, view_.mark);
+  const std::string* leader = ReadableDigestAt(view_.leader, view_.mark);
   if (!source && !leader) return Wait("no digest to compare with yet");
   for (const std::string* theirs : {source, leader}) {
     if (!theirs || *theirs == *ours) continue;
@@ -294,7 +300,7 @@ std::optional<Action> Situation::CompareOtherVoters(const std::string& ours) con
   for (const consensus::Member& voter : view_.leader->config.voters) {
     const std::optional<ReplicaStatus> status = StatusOf(voter.id);
     if (!status || !status->exists) continue;
-    if (const std::string* theirs = DigestAt(status, view_.mark)) {
+    if (const std::string* theirs = ReadableDigestAt(status, view_.mark)) {
       if (*theirs != ours) return Differ(ours, *theirs, "another voter");
     } else if (status->applied < view_.mark || std::ranges::count(status->comparing, view_.mark)) {
       pending = true;

@@ -19,6 +19,9 @@
 
 namespace decree::rebalance {
 
+// Begins the digest of a replica that could not be read. The error follows.
+inline constexpr std::string_view kUnreadableDigest = "unreadable: ";
+
 struct ReplicaDigest {
   Slot slot;
   std::string digest;

@@ -21,6 +21,17 @@ Value ValueOf(const std::map<Incarnation, Value>& values, Incarnation disk) {
   return found == values.end() ? Value() : found->second;
 }
 
+// A voter that reaches only its leader is kept while the shard has no quorum without it.
+bool IsAbandoned(const ClusterView& view, const ShardRecord& shard, const ReplicaPlace& place) {
+  if (!view.abandoned_disks.contains(place.disk)) return false;
+  const auto works = [&view](const ReplicaPlace& other) {
+    return other.voter && Holds(view.alive, other.node) &&
+           !view.abandoned_disks.contains(other.disk);
+  };
+  return 2 * std::ranges::count_if(shard.entry.replicas, works) >
+         std::ranges::count(shard.entry.replicas, true, &ReplicaPlace::voter);
+}
+
 }  // namespace
 
 Layout::Layout(const ClusterView& view, Plan& plan) : view_(view), plan_(plan) {
@@ -73,7 +84,7 @@ void Layout::AddDisks() {
       disk.on_probation = unsteady || view_.recently_high_disks.contains(disk.id);
       disk.counted = up && disk.good && !disk.lost && !disk.draining;
       disk.open = disk.counted && Holds(view_.alive, id) && !view_.maintained.contains(id) &&
-                  !view_.unreachable.contains(id);
+                  !view_.unreachable.contains(id) && !view_.stalled_disks.contains(disk.id);
       if (disk.counted) {
         capacities += static_cast<double>(disk.capacity);
         known = known && disk.capacity > 0;
@@ -117,7 +128,7 @@ void Layout::AddShard(ShardId id, const ShardRecord& record) {
     copy.node = place.node;
     copy.incarnation = place.disk;
     copy.voter = place.voter;
-    copy.stuck = view_.stuck.contains({id, place.replica});
+    copy.stuck = view_.stuck.contains({id, place.replica}) || IsAbandoned(view_, record, place);
     Put(shard, std::move(copy));
   }
   if (!record.active_move) return;
@@ -219,7 +230,8 @@ const Copy* Layout::AwayVoter(const ShardLayout& shard, const Copy* leaving) con
   const auto away = std::find_if(shard.copies.begin(), shard.copies.end(), [&](const Copy& copy) {
     const bool cut_off =
         view_.unreachable.contains(copy.node) && !view_.Linked(shard.leader, copy.node);
-    return &copy != leaving && copy.voter && (!IsLive(copy) || cut_off);
+    return &copy != leaving && copy.voter &&
+           (!IsLive(copy) || cut_off || view_.stalled_disks.contains(copy.incarnation));
   });
   return away == shard.copies.end() ? nullptr : &*away;
 }
@@ -327,6 +339,7 @@ std::string Layout::WhyNot(std::string_view rule, const ShardLayout& shard, cons
   if (view_.maintained.contains(disk.node)) return node + " is under maintenance";
   if (view_.unreachable.contains(disk.node) || !view_.Linked(shard.leader, disk.node))
     return node + " is cut off from other nodes";
+  if (view_.stalled_disks.contains(disk.id)) return NameOf(disk) + " hangs";
   return name + (disk.draining ? " is being drained" : " has failed");
 }
 

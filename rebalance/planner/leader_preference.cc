@@ -29,10 +29,12 @@ bool IsHarderToReach(const Layout& layout, const ShardLayout& shard, NodeId node
   // The placement leader's calls are relayed, and a successor would have to find the cuts again.
   if (!shard.numbered() && !view.unreachable.contains(node)) return false;
   const auto cuts_at = [&view](NodeId end) {
-    return std::ranges::count_if(view.cut_links, [&](const auto& link) {
+    const auto counts = [&](const auto& link) {
       return (link.first == end && !view.unreachable.contains(link.second)) ||
              (link.second == end && !view.unreachable.contains(link.first));
-    });
+    };
+    return std::ranges::count_if(view.cut_links, counts) +
+           std::ranges::count_if(view.slow_links, counts);
   };
   const auto own = cuts_at(node);
   return own > 0 && std::ranges::any_of(shard.copies, [&](const Copy& copy) {
@@ -113,7 +115,7 @@ std::string WhyAvoided(NodeId node, const LeaderRating& rating) {
   DECREE_CHECK(rating.fit == LeaderFit::kAvoided);
   if (rating.health != nullptr) return Describe(node, *rating.health);
   const std::string name = "node " + ToString(node);
-  if (rating.by_links) return name + " is cut off from other nodes";
+  if (rating.by_links) return name + " has bad links to other nodes";
   if (rating.by_zone) return name + " is not in leader_zones";
   return name + " is " + std::to_string(rating.round_trip / 1ms) +
          " ms from a quorum, another voter " + std::to_string(rating.best_round_trip / 1ms) + " ms";

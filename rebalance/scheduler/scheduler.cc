@@ -14,6 +14,8 @@ constexpr std::size_t kPlanLimit = 256;
 constexpr std::size_t kShownMoves = 5'000;
 constexpr std::size_t kShownReasons = 10'000;
 constexpr int kLoadTransfersATime = 16;
+constexpr int kUrgentTransfersFactor = 8;  // every request to such a leader suffers
+constexpr Duration kMaxTransferBackoff = 16s;
 constexpr Duration kLoadSettles = 2s;
 constexpr Duration kLeaderStays = 15s;
 // Nodes report at different moments, so any change of the load looks uneven at first.
@@ -133,11 +135,26 @@ std::vector<PlannedTransfer> Scheduler::ChooseTransfers(const PlacementState& st
     const bool leaves = transfer.cause == TransferCause::kLeaves;
     if (!leaves && !state.settings().rebalance) continue;
     if (load && (!settled || transferred_.contains(transfer.shard))) continue;
-    if (std::ssize(chosen) >= (load ? std::max(most, kLoadTransfersATime) : most)) continue;
+    const bool urgent =
+        transfer.cause == TransferCause::kHealth || transfer.cause == TransferCause::kFar;
+    const auto failed = failed_targets_.find(transfer.to);
+    if (!urgent && !leaves && failed != failed_targets_.end() && now < failed->second.until)
+      continue;
+    const int usual = load ? std::max(most, kLoadTransfersATime) : most;
+    if (std::ssize(chosen) >= (urgent ? kUrgentTransfersFactor * most : usual)) continue;
     if (load) load_transfers_at_ = transferred_[transfer.shard] = now;
     chosen.push_back(transfer);
   }
   return chosen;
+}
+
+void Scheduler::OnTransferEnded(NodeId target, bool taken, Instant now) {
+  if (taken) {
+    failed_targets_.erase(target);
+  } else if (Backoff& backoff = failed_targets_[target]; now >= backoff.until) {
+    backoff.length = std::clamp(2 * backoff.length, kReplanEvery, kMaxTransferBackoff);
+    backoff.until = now + backoff.length;
+  }
 }
 
 bool Scheduler::IsPlaced(ShardId shard, Instant now) const {

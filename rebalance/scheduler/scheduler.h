@@ -29,6 +29,8 @@ class Scheduler {
   void Annotate(ClusterView& view, Instant now) const;
   Output Run(ClusterView view, Instant now);
   void OnProposalEnded();
+  // A node that does not take over gets no optional leaders for a while, longer each time.
+  void OnTransferEnded(NodeId target, bool taken, Instant now);
   void OnViewChanged() { idle_since_.reset(); }
 
   // An operator chose the shard's leader. For some minutes, only a drain or maintenance moves it.
@@ -66,6 +68,11 @@ class Scheduler {
 
   std::map<ShardId, Instant> placed_;
   std::map<ShardId, Instant> transferred_;  // recently, for load
+  struct Backoff {
+    Instant until;
+    Duration length{};
+  };
+  std::map<NodeId, Backoff> failed_targets_;
   Instant load_transfers_at_;
   Instant load_transfers_wanted_since_ = kNever;  // by every plan since then
   Instant load_moves_wanted_since_ = kNever;

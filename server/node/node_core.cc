@@ -23,6 +23,7 @@ NodeCore::NodeCore(NodeConfig config, std::vector<Executor*> workers, Transport&
   impl_->transport = &transport;
   for (store::Disk* disk : disks) {
     impl_->move_gates[disk];
+    impl_->disk_health[disk];
     disk->SetClients(impl_->clients);
   }
   impl_->space_ledgers = MakeLedgers(disks);

@@ -24,7 +24,7 @@ const PANELS = [
   ['overview', showMatrix, ['cluster', 'shards', 'nodes', 'moves']],
   ['overview', showRebalance, ['cluster', 'moves', 'shards']],
   ['overview', showMoves, ['moves', 'shards']],
-  ['overview', showNodes, ['nodes', 'shards']],
+  ['overview', showNodes, ['cluster', 'nodes', 'shards']],
   ['overview', showTraffic, ['cluster', 'nodes', 'moves']],
   ['plan', showPlan, ['cluster']],
   ['log', showDecrees, ['decrees']],

@@ -58,9 +58,11 @@ function create(node) {
                copies: make('td', {class: 'replicas'}), bytes: make('td'), usage: number(),
                leads: number(), operations: make('span'), busy: make('small'), cpu: make('span'),
                memory: make('small'), version: make('span'), uptime: make('small')};
+  row.badLinks = make('p', {class: 'bad-links'});
   row.drain = make('button', {onclick: () => switchDrain(row)});
   row.element = make('tr', {'data-node': node.id},
-    make('th', {class: 'who', scope: 'row'}, row.name, row.state, row.link), row.copies, row.bytes,
+    make('th', {class: 'who', scope: 'row'}, row.name, row.state, row.link, row.badLinks),
+    row.copies, row.bytes,
     row.usage, row.leads, number(row.operations, row.busy), number(row.cpu, row.memory),
     number(row.version, row.uptime), number(row.drain));
   return row;
@@ -86,13 +88,22 @@ function updateProcess(row, process) {
   say(row.uptime, process ? `up ${duration(Math.max(1, process.uptime))}` : '');
 }
 
-function update(row, {node, disks, isLinked}) {
+function badLinksOf(id, alarms) {
+  return alarms.filter((alarm) => alarm.node === id || alarm.peer === id).map((alarm) => {
+    const other = alarm.node === id ? alarm.peer : alarm.node;
+    return {link_down: `no link to node ${other}`, link_slow: `slow link to node ${other}`,
+      node_unreachable: 'cut off from most nodes'}[alarm.kind];
+  }).filter(Boolean);
+}
+
+function update(row, {node, disks, isLinked, badLinks}) {
   row.node = node;
   say(row.name, `Node ${node.id}`);
   const isUnhealthy = node.state === 'up' && (node.health ?? 'healthy') !== 'healthy';
   const state = isUnhealthy ? node.health : node.state;
   say(row.state, state);
   mark(row.state, 'data-state', {up: 'good', dead: 'bad', suspect: 'bad'}[state] ?? 'warn');
+  say(row.badLinks, badLinks.join(', '));
   const zone = node.zone && `zone ${node.zone}`;
   const name = node.name === `node-${node.id}` ? '' : node.name;
   say(row.link, [name, zone, hostOf(node)].filter(Boolean).join(', '));
@@ -117,6 +128,7 @@ export function showNodes(facts) {
   const rows = facts.nodes.filter((node) => node.state !== 'removed').map((node) => ({
     node: fellSilent(node) ? {...node, state: 'suspect'} : node,
     disks: disks.filter((disk) => disk.node === node),
+    badLinks: badLinksOf(node.id, facts.cluster.alarms),
     isLinked: direct && node.id !== facts.metrics.node && Boolean(hostOf(node))}));
   list(find('#nodes tbody'), rows, ({node}) => node.id, ({node}) => create(node), update);
 }

@@ -150,6 +150,22 @@ def check_pause_all(dashboard, node):
                lambda: "No active moves" in dashboard.text("#moves-hint"), 5 * PATIENCE_S, every=1)
 
 
+def check_bad_links(dashboard):
+    """Adds an alarm to what the page fetches, because cutting a link needs root."""
+    dashboard.page.driver.execute_script("""
+      const original = window.fetch;
+      window.fetch = async (...request) => {
+        const response = await original(...request);
+        if (!response.url.includes('admin/cluster')) return response;
+        const alarm = {kind: 'link_down', node: 2, peer: 3, reason: 'a cut link'};
+        return Response.json({...await response.json(), alarms: [alarm]});
+      };""")
+    dashboard.wait_text("#nodes [data-node='2']", "no link to node 3")
+    dashboard.wait_text("#nodes [data-node='3']", "no link to node 2")
+    expect("link to" not in dashboard.text("#nodes [data-node='1']"), "node 1 has all its links")
+    dashboard.photograph("bad-links")
+
+
 def run(cluster, photographs):
     first = cluster.first(SHARDS)
     first.set(rebalance="off")
@@ -169,6 +185,7 @@ def run(cluster, photographs):
         check_one_screen(dashboard)
         check_the_list_of_moves(dashboard)
         check_pause_all(dashboard, first)
+        check_bad_links(dashboard)
         dashboard.expect_no_script_errors()
 
 

@@ -67,6 +67,13 @@ def test_a_node_behind_a_firewall_counts_as_down(cluster):
         expect(f"node 3 at {third.host}:{third.rpc}" in told, told)
 
 
+def test_a_joiner_names_the_address_at_which_it_cannot_be_reached(cluster):
+    cluster.first(1)
+    address = f"127.0.0.1:{cluster.free_port()}"
+    joiner = cluster.join("--advertise", address)
+    wait_until("it says so", lambda: f"cannot reach this node at {address}" in joiner.log(9000), 60)
+
+
 def test_only_an_isolated_node_fails_the_serving_probe(cluster):
     with cut_network(cluster, 3) as network:
         *others, third = cluster.of(3, 2)

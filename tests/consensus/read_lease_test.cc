@@ -2,7 +2,6 @@
 // safety.
 #include <gtest/gtest.h>
 
-#include "consensus/vote_lag.h"
 #include "tests/consensus/manual_cluster.h"
 
 namespace decree::consensus::testing {
@@ -48,20 +47,6 @@ TEST_F(ReadLeaseTest, ADeadHolderDelaysWritesOnceAndForOneLease) {
   EXPECT_TRUE(IsChosen(cluster_.Put(1, "b")));
 }
 
-TEST_F(ReadLeaseTest, AHolderWithAHangingDiskLosesItsLeaseUntilItHasCaughtUp) {
-  cluster_.frozen_disks = {3};
-  const Slot slot = cluster_.Put(1, "a");
-  cluster_.Advance(Options{}.lease + Options{}.heartbeat);
-  EXPECT_TRUE(IsChosen(slot));
-  cluster_.Advance(1s);
-  EXPECT_TRUE(IsChosen(cluster_.Put(1, "b")));
-  cluster_.frozen_disks.clear();
-  cluster_.Advance(900ms);
-  EXPECT_FALSE(Holds(3));
-  cluster_.Advance(300ms);
-  EXPECT_TRUE(Holds(3));
-}
-
 TEST_F(ReadLeaseTest, AReleaseFreesWaitingWritesAtOnce) {
   cluster_.frozen_disks = {3};
   const Slot slot = cluster_.Put(1, "a");
@@ -95,28 +80,6 @@ TEST_F(ReadLeaseTest, ASealDoesNotWaitForTheExpiry) {
   cluster_.Settle();
   EXPECT_FALSE(Holds(3));
   EXPECT_TRUE(IsChosen(cluster_.Put(1, "a")));
-}
-
-// How many of 100 writes wait for a voter that takes every lease that it can get.
-int DelayedWrites(Duration quorum, Duration voter, Duration interval) {
-  VoteLag lag;
-  int delayed = 0;
-  Instant now;
-  for (Slot slot{1}; slot.value <= 100; slot = slot.Next(), now = now + interval) {
-    const bool holds = lag.AllowsLease(now);
-    delayed += holds ? 1 : 0;
-    lag.OnProposed(slot, now);
-    lag.OnVotes(slot, slot.Prev(), holds, now + quorum);
-    lag.OnVotes(slot, slot, holds, now + voter);
-  }
-  return delayed;
-}
-
-TEST(VoteLagTest, OnlyAVoterFarBehindTheQuorumLosesItsLease) {
-  EXPECT_EQ(DelayedWrites(1ms, 2ms, 100ms), 100);
-  EXPECT_EQ(DelayedWrites(60ms, 80ms, 100ms), 100);
-  EXPECT_EQ(DelayedWrites(1ms, 40ms, 100ms), 3);
-  EXPECT_EQ(DelayedWrites(1ms, 40ms, 20s), 5);
 }
 
 class ReadLeaseSleepTest : public ReadLeaseTest {

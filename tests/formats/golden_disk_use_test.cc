@@ -42,15 +42,29 @@ TEST(GoldenDiskUseTest, CommandsRowsAndReportsStayTheSame) {
               received.replicas == changes.report.replicas);
 }
 
-TEST(GoldenReportTest, UnreachablePeersTravelFromLevel6) {
+TEST(GoldenReportTest, DirectReadsAreLeftOutWhereTheyCannotBeNamed) {
+  node::ReportChanges changes;
+  rebalance::ReplicaReport& replica = changes.report.replicas.emplace_back();
+  replica.ops_per_s = 20'005;
+  replica.vitals.emplace().direct_reads_per_s = 20'000;
+  EXPECT_EQ(ToLevel3(changes, kFormatLevel4).changes.report.replicas[0].ops_per_s, 5);
+  EXPECT_EQ(ToLevel3(changes, kFormatLevel5).changes.report.replicas[0].ops_per_s, 20'005);
+}
+
+TEST(GoldenReportTest, HealthTravelsFromLevel6) {
   node::ReportChanges changes;
   const std::string without = Encode(ToLevel3(changes, kFormatLevel5));
-  changes.report.unreachable = {NodeId{2}, NodeId{300}};
+  changes.report.health = {{NodeId{2}, NodeId{300}},
+                           {NodeId{4}},
+                           {{Incarnation{5}, rebalance::LatencyKind::kRead, 2500}},
+                           {{{ShardId{6}, ReplicaId{7}}, Incarnation{8}, Errc::kNoSpace}},
+                           90,
+                           true};
   EXPECT_EQ(Encode(ToLevel3(changes, kFormatLevel5)), without);
   GoldenFile file("reports.txt", kSixthRelease);
   const std::string bytes = file.Bytes("Report", Encode(ToLevel3(changes, kFormatLevel6)));
-  EXPECT_EQ(FromLevel3(Decode<node::Level3Report>(bytes).value()).report.unreachable,
-            changes.report.unreachable)
+  EXPECT_EQ(FromLevel3(Decode<node::Level3Report>(bytes).value()).report.health,
+            changes.report.health)
       << kAdvice;
 }
 

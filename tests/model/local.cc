@@ -43,7 +43,6 @@ World::World(const Scope& of) : scope(of), genesis(testing::GenesisOf(of.voters,
   options.lease_margin = Duration{1};
   options.lease_drift_ppm = of.drift_ppm;
   options.grants_read_leases = !of.readers.empty();
-  options.refuses_slow_holders = false;
   if (!of.twins) return;
   genesis.learners = of.decrees.back().next_voters;
   genesis.open_move = of.decrees.back().move;

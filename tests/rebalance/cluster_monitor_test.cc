@@ -98,7 +98,7 @@ TEST_F(ClusterMonitorTest, AFollowersReadsAreNotTheLeadersAndMayRevealAHotKey) {
 }
 
 TEST_F(ClusterMonitorTest, ARestartCutsNoLink) {
-  reports_[1].unreachable = reports_[2].unreachable = {{3}};
+  reports_[1].health.unreachable = reports_[2].health.unreachable = {{3}};
   EXPECT_TRUE(Run(20s, {3}).cut_links.empty());
   EXPECT_TRUE(Run(3s).cut_links.empty());
   EXPECT_EQ(Run(2s).unreachable, std::set<NodeId>{{3}}) << "its peers still cannot call it";
@@ -106,7 +106,7 @@ TEST_F(ClusterMonitorTest, ARestartCutsNoLink) {
 
 TEST_F(ClusterMonitorTest, AQuorumMustBeConnected) {
   Replica(1).leader = true;
-  reports_[2].unreachable = {{3}};
+  reports_[2].health.unreachable = {{3}};
   const ClusterView view = Run(5s);
   EXPECT_TRUE(view.unreachable.empty()) << "the link is to blame";
   EXPECT_EQ(MarginOf(view, {0}), 0);
@@ -115,17 +115,17 @@ TEST_F(ClusterMonitorTest, AQuorumMustBeConnected) {
 }
 
 TEST_F(ClusterMonitorTest, ANodeThatComplainsAboutAllIsToBlameButAMajorityNever) {
-  reports_[2].unreachable = {{1}, {3}};
+  reports_[2].health.unreachable = {{1}, {3}};
   EXPECT_EQ(Run(5s).unreachable, std::set<NodeId>{{2}});
-  reports_[1].unreachable = {{3}};
+  reports_[1].health.unreachable = {{3}};
   EXPECT_TRUE(Run(5s).unreachable.empty());
 }
 
 TEST_F(ClusterMonitorTest, ALinkThatFailsAgainStaysCutForLonger) {
   for (const Duration hold : {0s, 2s, 4s}) {
-    reports_[2].unreachable = {{3}};
+    reports_[2].health.unreachable = {{3}};
     Run(5s);
-    reports_[2].unreachable = {};
+    reports_[2].health.unreachable = {};
     EXPECT_FALSE(Run(hold).Linked({3}, {2}));
     EXPECT_TRUE(Run(500ms).Linked({3}, {2}));
   }
@@ -161,8 +161,8 @@ TEST_F(ClusterMonitorTest, DirectReadsDoNotMakeANodeLookFast) {
 TEST_F(ClusterMonitorTest, ASlowDiskCostsANodeItsReadLeases) {
   Set(3, 100ms);
   Run(10s);
-  EXPECT_TRUE(monitor_.HasSlowDisk({3}));
-  EXPECT_FALSE(monitor_.HasSlowDisk({2}));
+  EXPECT_TRUE(monitor_.IsUnhealthy({3}));
+  EXPECT_FALSE(monitor_.IsUnhealthy({2}));
 }
 
 TEST_F(ClusterMonitorTest, AQueueAtASaturatedNodeIsNoDistance) {
@@ -200,6 +200,61 @@ TEST_F(ClusterMonitorTest, TheOnlyBusyNodeIsNotSlowForItsEventLoop) {
   EXPECT_EQ(ThirdAfter(20s), Health::kHealthy);
   Replica(1).ops_per_s = 9000;
   EXPECT_EQ(ThirdAfter(20s), Health::kSlow);
+}
+
+TEST_F(ClusterMonitorTest, TheQueueOfTheOnlyBusyDiskIsLoad) {
+  for (const std::uint32_t node : {1, 2, 3})
+    Set(node, node == 3 ? 161ms : 11ms, LatencyKind::kRead);
+  reports_[3].health.disk_reads_per_s = 100;
+  EXPECT_EQ(ThirdAfter(20s), Health::kHealthy);
+  reports_[1].health.disk_reads_per_s = 80;
+  EXPECT_EQ(ThirdAfter(20s), Health::kSlow);
+}
+
+TEST_F(ClusterMonitorTest, OnlyAMinorityIsEverSlow) {
+  for (const std::uint32_t node : {1, 2, 3}) {
+    Set(node, 100ms);
+    EXPECT_THAT(Run(8s).health, testing::ElementsAre(testing::Key(NodeId{node})));
+    Set(node, 1ms);
+  }
+  for (auto& [node, report] : reports_)
+    report.health.stalled_disks = {{report.disks[0].incarnation}};
+  EXPECT_LE(Run(8s).stalled_disks.size(), 1U);
+}
+
+TEST_F(ClusterMonitorTest, ALinkIsSlowOnlyIfADetourIsMuchFaster) {
+  const auto slow_links = [this](std::uint64_t one_to_three_us, Duration time) {
+    reports_[1].latencies.peers = {{{2}, 200}, {{3}, one_to_three_us}};
+    reports_[2].latencies.peers = {{{1}, 200}, {{3}, 40'000}};
+    reports_[3].latencies.peers = {{{1}, one_to_three_us}, {{2}, 40'000}};
+    return Run(time).slow_links;
+  };
+  EXPECT_THAT(slow_links(200, 2s), testing::IsEmpty());
+  EXPECT_THAT(slow_links(30'000, 20s), testing::IsEmpty()) << "node 3 is merely far away";
+  EXPECT_THAT(slow_links(200, 6s), testing::ElementsAre(testing::Pair(NodeId{2}, NodeId{3})));
+}
+
+TEST_F(ClusterMonitorTest, SilentNodesAreNoWitnesses) {
+  for (const std::uint32_t id : {4, 5, 6}) {
+    state_.Apply(Slot{id}, 1, {NodeId{1}, RegisterNode{MakeNode(id)}});
+    reports_[id].node = MakeNode(id);
+  }
+  Run(1s);
+  reports_[1].health.late = reports_[2].health.late = {{3}};
+  EXPECT_EQ(Run(8s, {4, 5, 6}).HealthOf({3}).state, Health::kSlow);
+}
+
+TEST_F(ClusterMonitorTest, LateAnswersBlameALinkOrANodeThatHasTimeToSpare) {
+  reports_[2].health.late = {{3}};
+  EXPECT_TRUE(Run(5s).slow_links.empty());
+  reports_[3].health.late = {{2}};
+  EXPECT_THAT(Run(5s).slow_links, testing::ElementsAre(testing::Pair(NodeId{2}, NodeId{3})));
+  reports_[1].health.late = {{3}};
+  reports_[3].vitals.busy_percents = {95};
+  EXPECT_EQ(ThirdAfter(20s), Health::kHealthy);
+  reports_[3].vitals.busy_percents = {20};
+  EXPECT_EQ(ThirdAfter(20s), Health::kSlow);
+  EXPECT_TRUE(Run(1s).slow_links.empty());
 }
 
 TEST_F(ClusterMonitorTest, OnlyItsOwnUnplannedSilencesMakeANodeUnsteady) {

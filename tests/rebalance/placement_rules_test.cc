@@ -37,6 +37,11 @@ std::vector<Circumstance> ClosedTargets() {
           {"maintained", [](RuleCluster& c) { c.view.maintained.insert({4}); }},
           {"draining", [](RuleCluster& c) { c.view.also_draining_disk = {400}; }},
           {"full", [](RuleCluster& c) { c.Fill(4); }},
+          {"stalled",
+           [](RuleCluster& c) {
+             for (const DiskRecord& disk : c.view.state->Node({4})->disks)
+               c.view.stalled_disks.insert(disk.incarnation);
+           }},
           {"unreachable", [](RuleCluster& c) { c.view.unreachable.insert({4}); }},
           {"cut from every voter",
            [](RuleCluster& c) {

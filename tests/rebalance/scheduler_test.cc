@@ -45,5 +45,25 @@ TEST(SchedulerTest, AClusterIsNotIdleWhileAMoveWaitsForItsRetry) {
   EXPECT_FALSE(plans_again_soon(100'000));
 }
 
+TEST(SchedulerTest, ANodeThatDoesNotTakeOverWaitsLongerEachTime) {
+  PlannedCluster cluster(8, 1);
+  cluster.Join(2);
+  cluster.Join(3);
+  cluster.Settle();
+  cluster.Elect();
+  for (auto& [shard, load] : cluster.view.loads) load.leader = NodeId{1};
+  Scheduler scheduler;
+  std::vector<int> attempts_at;
+  for (int second = 0; second < 20; ++second) {
+    const Instant now = Instant{} + 1h + std::chrono::seconds(second);
+    for (const PlannedTransfer& transfer : scheduler.Run(cluster.Look(), now).transfers) {
+      if (transfer.to != NodeId{3}) continue;
+      scheduler.OnTransferEnded(transfer.to, /*taken=*/false, now);
+      if (attempts_at.empty() || attempts_at.back() != second) attempts_at.push_back(second);
+    }
+  }
+  EXPECT_EQ(attempts_at, (std::vector{0, 1, 3, 7, 15}));
+}
+
 }  // namespace
 }  // namespace decree::rebalance

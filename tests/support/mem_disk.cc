@@ -208,6 +208,10 @@ Incarnation MemDisk::incarnation() const { return impl_->options.incarnation; }
 const std::string& MemDisk::path() const { return impl_->options.path; }
 Log& MemDisk::log() { return *impl_->log; }
 
+DiskCounts MemDisk::counts() const {
+  return impl_->options.counts ? *impl_->options.counts : DiskCounts();
+}
+
 DiskSpace MemDisk::space() const {
   const std::lock_guard lock(impl_->core->mutex);
   std::optional<std::uint64_t>& bytes = impl_->core->image.row_bytes;
@@ -422,6 +426,18 @@ bool MemDisk::DamageRows(Random& random) {
   const std::lock_guard lock(impl_->core->mutex);
   impl_->core->image.damaged_rows[key] = row;
   return true;
+}
+
+bool MemDisk::DamageRow(ShardId shard, const std::string& row) {
+  for (const auto& [key, table] : impl_->OpenOnes()) {
+    if (key.shard != shard) continue;
+    if (row.empty()) return table->ReportDamage() == Errc::kCorruption;
+    table->Damage(row);
+    const std::lock_guard lock(impl_->core->mutex);
+    impl_->core->image.damaged_rows[key] = row;
+    return true;
+  }
+  return false;
 }
 
 void MemDisk::DamageNextSnapshot() {

@@ -32,6 +32,7 @@ struct MemDiskOptions {
   std::uint64_t file_system = 0;                            // DiskSpace::file_system
   std::uint64_t log_goal_bytes = std::uint64_t{256} << 20;  // above it OldestPin names a replica
   ReadFaults reads;
+  std::shared_ptr<const DiskCounts> counts = nullptr;
 };
 
 class MemDisk : public Disk {
@@ -45,6 +46,7 @@ class MemDisk : public Disk {
   const std::string& path() const override;
   Log& log() override;
   DiskSpace space() const override;
+  DiskCounts counts() const override;
   void RunInBackground(Task job) override;
   std::unique_ptr<ScratchFile> NewScratchFile() override;
   void RunMetadataJob(Task job) override;
@@ -75,6 +77,8 @@ class MemDisk : public Disk {
   void FailLogForSpace();  // every log append fails with kNoSpace, until the disk is opened again
   void DamageLog();        // noticed when the disk is opened again (P9)
   bool DamageRows(Random& random);  // some row of some open replica; false: there is none
+  // An empty row makes one read fail, and harms nothing. False: the shard has no open replica.
+  bool DamageRow(ShardId shard, const std::string& row);
   void DamageNextSnapshot();
   void DamageScratchFiles();
   void RefuseScratchWrites(int count);  // with kBusy

@@ -8,8 +8,6 @@
 namespace decree::store {
 namespace {
 
-Error DamagedRow() { return Error(Errc::kCorruption, "injected: a row is damaged"); }
-
 // Keeps the versions of one moment alive for a view and its cursors.
 class Pinned {
  public:
@@ -47,7 +45,7 @@ class MemCursor : public RowCursor {
   }
   void Settle(bool found) {
     status_ = {};
-    if (found && pinned_->table().Damaged(key_)) status_ = DamagedRow();
+    if (found && pinned_->table().Damaged(key_)) status_ = pinned_->table().ReportDamage();
     if (misses_ && misses_()) status_ = Errc::kBusy;
     valid_ = found && status_.has_value();
   }
@@ -71,7 +69,7 @@ class MemView : public RowView {
   MemView(std::shared_ptr<MemTable> table, std::function<bool()> misses)
       : pinned_(std::make_shared<Pinned>(std::move(table))), misses_(std::move(misses)) {}
   Result<std::optional<std::string>> Get(std::string_view key) const override {
-    if (pinned_->table().Damaged(key)) return DamagedRow();
+    if (pinned_->table().Damaged(key)) return pinned_->table().ReportDamage();
     return Copy(pinned_->table().Get(key, pinned_->sequence()));
   }
   std::unique_ptr<RowCursor> NewCursor() const override { return NewPrefixCursor({}); }
@@ -114,6 +112,12 @@ Result<std::shared_ptr<SnapshotSource>> Freeze(MemCore& core, ReplicaKey key, Me
 
 }  // namespace
 
+Error MemTable::ReportDamage() const {
+  const Error error(Errc::kCorruption, "injected: a row is damaged");
+  if (listener_ && !closed_) listener_(error);
+  return error;
+}
+
 MemEngine::MemEngine(std::shared_ptr<MemCore> core, ReplicaKey key, std::shared_ptr<MemTable> table)
     : core_(std::move(core)), key_(key), table_(std::move(table)) {}
 
@@ -143,7 +147,7 @@ Result<std::optional<std::string>> MemEngine::Get(std::string_view key) const {
     const std::lock_guard lock(core_->mutex);
     if (core_->busy) return core_->Refused().error();
   }
-  if (table_->Damaged(key)) return DamagedRow();
+  if (table_->Damaged(key)) return table_->ReportDamage();
   return Copy(table_->Get(key, UINT64_MAX));
 }
 
@@ -219,6 +223,12 @@ void MemEngine::Checkpoint(SnapshotDone done) {
   core_->background([core = core_, key = key_, table = table_, done = std::move(done)] {
     if (Dead(*core)) return;
     done(Freeze(*core, key, *table));
+  });
+}
+
+void MemEngine::Verify(Done done) {
+  RunInBackground([table = table_, done = std::move(done)] {
+    done(table->Damaged() ? table->ReportDamage() : Status());
   });
 }
 

@@ -27,6 +27,8 @@ class MemTable {
   void Damage(std::string row);
   bool Damaged() const { return !damaged_.empty(); }
   bool Damaged(std::string_view row) const { return Damaged() && damaged_ == row; }
+  void SetDamageListener(Engine::DamageListener listener) { listener_ = std::move(listener); }
+  Error ReportDamage() const;                // returns the error of the read that has met it
   std::string SomeRow(std::uint64_t which);  // empty: there is none
   MemValue Get(std::string_view key, std::uint64_t sequence);
   // The first row >= key (> key if `after`) visible at the sequence.
@@ -66,6 +68,7 @@ class MemTable {
   std::set<std::string> stale_;  // rows with more cells than the newest state needs
   std::set<std::string> dirty_;
   std::string damaged_;
+  Engine::DamageListener listener_;
   std::shared_ptr<const CompactionFilter> filter_;
   std::uint64_t bytes_ = 0;
   std::uint64_t dirty_bytes_ = 0;
@@ -88,6 +91,10 @@ class MemEngine : public Engine {
   void Compact(Done done) override;
   void SetCompactionFilter(std::shared_ptr<const CompactionFilter> filter) override;
   void RunCompactionFilter(Done done) override;
+  void SetDamageListener(DamageListener listener) override {
+    table_->SetDamageListener(std::move(listener));
+  }
+  void Verify(Done done) override;
   void Flush(Done done) override;
   void Checkpoint(SnapshotDone done) override;
   void RunInBackground(std::function<void()> job) override;

@@ -122,6 +122,7 @@ Result<std::shared_ptr<RocksEngine>> LazyDatabase::OpenForWriting() {
     if (!opened && options_.shared->sync_failed())
       options_.shared->OnFailure(opened.error());  // P8
     if (opened) after = WritableLayers(*opened);
+    if (!opened && opened.error() == Errc::kCorruption) options_.use->OnReadError(opened.error());
     lock.lock();
     if (!opened) {
       failure_ = opened.error();

@@ -90,6 +90,15 @@ class LazyEngine : public Engine {
   void RunCompactionFilter(Done done) override {
     OnWritable(database_->LayersToChange(), &Engine::RunCompactionFilter, std::move(done));
   }
+  void SetDamageListener(DamageListener listener) override {
+    options().use->SetDamageListener(std::move(listener));
+  }
+  void Verify(Done done) override {
+    const Layers layers = database_->layers();
+    if (layers.writable) return layers.writable->Verify(std::move(done));
+    if (!layers.read_only) return SucceedLater(std::move(done));
+    RunInBackground([layers, done = std::move(done)] { done(layers.read_only->Verify()); });
+  }
   void RunInBackground(std::function<void()> job) override {
     options().pools.paced->Submit(options().use, std::move(job));
   }

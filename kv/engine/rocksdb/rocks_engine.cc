@@ -86,12 +86,28 @@ Error EngineClosed(const RocksDatabase& database) {
   return Error(Errc::kCancelled, database.path() + ": the database is closed");
 }
 
+// An idle replica would otherwise hear of a failed compaction only with its next write.
+class CompactionDamage : public rocksdb::EventListener {
+ public:
+  explicit CompactionDamage(std::shared_ptr<RowsUse> use) : use_(std::move(use)) {}
+
+  void OnCompactionCompleted(rocksdb::DB* db, const rocksdb::CompactionJobInfo& job) override {
+    if (!job.status.IsCorruption() && !job.status.IsPathNotFound()) return;
+    const Error error = RocksError(job.status, db->GetName());
+    if (error == Errc::kCorruption) use_->OnReadError(error);
+  }
+
+ private:
+  const std::shared_ptr<RowsUse> use_;
+};
+
 Result<std::shared_ptr<RocksDatabase>> OpenInstance(const std::string& path,
                                                     rocksdb::Options options, RocksAccess access,
                                                     std::shared_ptr<RocksShared> shared,
                                                     std::shared_ptr<RowsUse> use,
                                                     std::shared_ptr<CurrentFilter> filter) {
   options.compaction_filter_factory = NewFilterFactory(filter);
+  options.listeners.push_back(std::make_shared<CompactionDamage>(use));
   options.max_bytes_for_level_base = RocksSizing::Level1BytesAtOpen(*options.env, path);
   options.level0_file_num_compaction_trigger = RocksSizing::kCopiedLevel0Tables;
   std::unique_ptr<rocksdb::DB> db;
@@ -204,6 +220,15 @@ bool RocksDatabase::NeedsCompaction() const {
   using Properties = rocksdb::DB::Properties;
   return Property(*db_, Properties::kCompactionPending) > 0 ||
          Property(*db_, Properties::kNumRunningCompactions) > 0 || pass_token_.use_count() > 1;
+}
+
+Status RocksDatabase::Verify() const {
+  rocksdb::Status status = CheckDataFiles(*db_);
+  if (status.ok()) status = db_->VerifyFileChecksums(rocksdb::ReadOptions());
+  if (status.ok()) return {};
+  const Error error = RocksError(status, path_);
+  use_->OnReadError(error);
+  return error;
 }
 
 bool RocksDatabase::HadBackgroundError() const {
@@ -408,6 +433,10 @@ void RocksEngine::Checkpoint(SnapshotDone done) {
         (*shared_done)(FreezeRocks(database->db(), directory, database->files(), removals));
       });
   if (!queued) (*shared_done)(EngineClosed(*database_));
+}
+
+void RocksEngine::Verify(Done done) {
+  RunInBackground([database = database_, done = std::move(done)] { done(database->Verify()); });
 }
 
 void RocksEngine::RunInBackground(std::function<void()> job) {

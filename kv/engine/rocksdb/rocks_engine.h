@@ -45,6 +45,7 @@ class RocksDatabase {
   // needs compaction.
   std::shared_ptr<FilterPass> NewFilterPass();
   Status FilterStep(FilterPass& pass);
+  Status Verify() const;  // as in Engine; returns when it has finished
   bool disk_full() const { return shared_->disk_full(); }
   RocksShared& shared() const { return *shared_; }
   bool opens_blob_file() const { return shared_->blob_openings().AnyIn(path_); }
@@ -127,6 +128,10 @@ class RocksEngine : public Engine {
     database_->filter().Set(std::move(filter));
   }
   void RunCompactionFilter(Done done) override;
+  void SetDamageListener(DamageListener listener) override {
+    database_->use()->SetDamageListener(std::move(listener));
+  }
+  void Verify(Done done) override;
   void Flush(Done done) override;
   void Checkpoint(SnapshotDone done) override;
   void RunInBackground(std::function<void()> job) override;

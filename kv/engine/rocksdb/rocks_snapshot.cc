@@ -141,10 +141,7 @@ Status CheckRocksFiles(const std::string& path, const RocksShared& shared,
   if (status.ok()) status = CompareTables(*db, path, sums);
   if (status.ok()) return {};
   const Error error = RocksError(status, path);
-  // Not the checksums themselves: tables of equal rows differ in bytes, what is said of them must
-  // not.
-  const std::string detail = error.detail().substr(0, error.detail().find(", expecting"));
-  return Error(error == Errc::kNoSpace ? Errc::kNoSpace : Errc::kCorruption, detail);
+  return Error(error == Errc::kNoSpace ? Errc::kNoSpace : Errc::kCorruption, error.detail());
 }
 
 }  // namespace decree::store

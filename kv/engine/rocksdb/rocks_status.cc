@@ -1,5 +1,8 @@
 #include "kv/engine/rocksdb/rocks_status.h"
 
+#include <cerrno>
+#include <cstring>
+
 #include "kv/engine/rocksdb/rocks_files.h"
 #include "kv/engine/rocksdb/rocks_reserve_files.h"
 
@@ -10,9 +13,18 @@ namespace {
 // RocksDB puts into its files.
 std::string TextOf(const rocksdb::Status& status) {
   std::string text = status.ToString();
+  text = text.substr(0, text.find(", expecting"));  // those of a whole file
   const std::size_t checksums = text.find(": stored = ");
   if (checksums == std::string::npos) return text;
   return text.erase(checksums, text.find(" in ", checksums) - checksums);
+}
+
+// RocksDB does not mark every ENOENT as such. A file that cannot be created is another fault.
+bool LacksAFile(const rocksdb::Status& status) {
+  const std::string text = status.ToString();
+  const auto has = [&text](const char* part) { return text.find(part) != std::string::npos; };
+  return has(std::strerror(ENOENT)) && !has("appending") &&
+         (has(".sst") || has(".blob") || has("MANIFEST-"));
 }
 
 }  // namespace
@@ -21,7 +33,7 @@ Error RocksError(const rocksdb::Status& status, const std::string& path) {
   const std::string detail = path + ": " + TextOf(status);
   if (IsTooManyFiles(status) || IsTableWithoutSpace(status)) return {Errc::kBusy, detail};
   if (status.IsNoSpace()) return {Errc::kNoSpace, detail};
-  if (status.IsIOError()) return {Errc::kIo, detail};
+  if (status.IsIOError() && !LacksAFile(status)) return {Errc::kIo, detail};
   if (status.IsShutdownInProgress() || status.IsAborted()) return {Errc::kCancelled, detail};
   return {Errc::kCorruption, detail};
 }

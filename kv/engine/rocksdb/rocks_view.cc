@@ -21,7 +21,10 @@ constexpr std::uint64_t kMaxSkippedRows = 256;
 // A non-blocking read reports every failure as kBusy. If it was a real one, the blocking read that
 // follows reports it.
 Error ReadError(const rocksdb::Status& status, const RocksDatabase& database, ReadMode mode) {
-  return mode == ReadMode::kNonBlocking ? Error(Errc::kBusy) : RocksError(status, database.path());
+  if (mode == ReadMode::kNonBlocking) return Errc::kBusy;
+  Error error = RocksError(status, database.path());
+  database.use()->OnReadError(error);
+  return error;
 }
 
 StoredRow GetRow(const RocksDatabase& database, const rocksdb::ReadOptions& options,

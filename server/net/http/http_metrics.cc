@@ -181,6 +181,9 @@ void Add(Text& text, const node::HostTimes& times) {
   text.Family("decree_repeated_snapshots_total", "counter",
               "Times that a replica needed another snapshot before it had caught up.");
   text.Sample("decree_repeated_snapshots_total", std::to_string(times.repeated_snapshots));
+  text.Family("decree_repaired_replicas_total", "counter",
+              "Damaged replicas that were rebuilt in place from a snapshot.");
+  text.Sample("decree_repaired_replicas_total", std::to_string(times.repaired_replicas));
   text.DurationFamily("decree_commit_duration_seconds",
                       "Time from proposing a batch of writes until it is committed.",
                       times.commits);

@@ -82,6 +82,40 @@ void AddMoveAlarms(const AdminView& view, json::array& alarms) {
   }
 }
 
+std::string NameDisk(const NodeReport& report, Incarnation id) {
+  const auto disk = std::ranges::find(report.node.disks, id, &rebalance::DiskRecord::incarnation);
+  return "disk " + (disk == report.node.disks.end() ? ToString(id) : disk->path) + " of node " +
+         ToString(report.node.id);
+}
+
+void AddSlowDiskAlarms(const NodeReport& report, json::array& alarms) {
+  std::map<Incarnation, std::string> slow;
+  for (const rebalance::StalledDisk& stalled : report.health.stalled_disks) {
+    const bool reads = stalled.kind == rebalance::LatencyKind::kRead;
+    slow[stalled.disk] = (reads ? "a read takes " : "a sync takes ") + std::to_string(stalled.ms);
+  }
+  for (const SlowDisk& disk : report.latencies.slow_disks)
+    slow[disk.disk] = "a sync takes " + std::to_string(disk.sync_ms);
+  for (const auto& [disk, what] : slow) {
+    AddNodeAlarm(
+        alarms, "disk_slow", report.node.id,
+        NameDisk(report, disk) + " is slow: " + what + " ms; check the disk, or drain the node");
+  }
+}
+
+void AddDamageAlarms(const NodeReport& report, json::array& alarms) {
+  std::map<Incarnation, std::vector<ShardId>> damaged;
+  for (const rebalance::DamagedReplica& replica : report.health.damaged)
+    damaged[replica.disk].push_back(replica.key.shard);
+  for (const auto& [disk, shards] : damaged) {
+    AddNodeAlarm(
+        alarms, "replica_damaged", report.node.id,
+        NameDisk(report, disk) + " has damaged files of " + rebalance::NameGroups(shards) +
+            "; the repair needs a good replica on a running node. If none exists, restore a backup",
+        shards.front());
+  }
+}
+
 void AddDiskAlarms(const AdminView& view, json::array& alarms) {
   for (const FullDisk& full : FindFullDisks(view.leader)) {
     AddNodeAlarm(alarms, "disk_full", full.node,
@@ -89,14 +123,9 @@ void AddDiskAlarms(const AdminView& view, json::array& alarms) {
                      " is full; delete keys or free space on it");
   }
   for (const auto& [node, heard] : view.leader.heard()) {
-    for (const SlowDisk& slow : heard.report.latencies.slow_disks) {
-      const auto& disks = heard.report.node.disks;
-      const auto disk = std::ranges::find(disks, slow.disk, &rebalance::DiskRecord::incarnation);
-      if (disk == disks.end() || !view.leader.Alive(node)) continue;
-      AddNodeAlarm(alarms, "disk_slow", node,
-                   "disk " + disk->path + " of node " + ToString(node) + " is slow: a sync takes " +
-                       std::to_string(slow.sync_ms) + " ms; check the disk, or drain the node");
-    }
+    if (!view.leader.Alive(node)) continue;
+    AddSlowDiskAlarms(heard.report, alarms);
+    AddDamageAlarms(heard.report, alarms);
   }
 }
 
@@ -129,6 +158,12 @@ void AddLinkAlarms(const AdminView& view, json::array& alarms) {
     if (reported) continue;
     AddNodeAlarm(alarms, "link_down", from,
                  "node " + ToString(from) + " cannot reach " + with_address(to) + advice);
+    alarms.back().as_object()["peer"] = to.value;
+  }
+  for (const auto& [from, to] : cluster.slow_links) {
+    AddNodeAlarm(alarms, "link_slow", from,
+                 "calls between " + with_address(from) + " and " + with_address(to) +
+                     " are slow; check that link for delays and lost packets");
     alarms.back().as_object()["peer"] = to.value;
   }
 }

@@ -8,8 +8,25 @@
 namespace decree::node {
 namespace {
 
+constexpr Duration kAwaitDoubtfulLinks = 2s;
+
 bool HasMissedReports(PlacementPort& port, const ReceivedReport& last) {
   return port.executor().Now() - last.at > 2 * port.config().report_every;
+}
+
+// Those that the monitor has not confirmed yet. After a restart they end within two seconds.
+std::set<std::pair<NodeId, NodeId>> DoubtfulLinks(PlacementPort& port,
+                                                  const PlacementLeader& leader) {
+  std::set<std::pair<NodeId, NodeId>> links;
+  for (const auto& [node, last] : leader.heard()) {
+    for (const NodeId peer : last.report.health.unreachable) {
+      const auto other = leader.heard().find(peer);
+      const bool both_report = other != leader.heard().end() && !HasMissedReports(port, last) &&
+                               !HasMissedReports(port, other->second);
+      if (both_report && !leader.monitor().IsCut(node, peer)) links.emplace(node, peer);
+    }
+  }
+  return links;
 }
 
 void PollReports(PlacementPort& port, const PlacementLeader& leader, Instant since,
@@ -18,8 +35,10 @@ void PollReports(PlacementPort& port, const PlacementLeader& leader, Instant sin
   const auto is_due = [&](const auto& node) {
     return node.second.at < since && !HasMissedReports(port, node.second);
   };
-  const bool waits = port.state() != nullptr &&
-                     (leader.AwaitsFirstReports() || std::ranges::any_of(leader.heard(), is_due));
+  const bool doubts = now - since < kAwaitDoubtfulLinks && !DoubtfulLinks(port, leader).empty();
+  const bool waits =
+      port.state() != nullptr &&
+      (leader.AwaitsFirstReports() || std::ranges::any_of(leader.heard(), is_due) || doubts);
   if (!waits || now >= deadline) return then();
   port.executor().RunAt(std::min(now + 20ms, deadline),
                         [=, &port, &leader, then = std::move(then)]() mutable {
@@ -40,8 +59,11 @@ StopVerdict JudgeStop(PlacementPort& port, const PlacementLeader& leader,
   DECREE_CHECK(leader.running() && !stopped.empty());
   rebalance::ClusterView view = leader.View();
   for (const auto& [node, last] : leader.heard()) {
-    if (HasMissedReports(port, last)) view.alive[node] = false;
+    if (HasMissedReports(port, last) || last.report.health.stopping) view.alive[node] = false;
+    for (const auto& stalled : last.report.health.stalled_disks)
+      view.stalled_disks.insert(stalled.disk);
   }
+  view.cut_links.merge(DoubtfulLinks(port, leader));
   std::string without = stopped.size() == 1 ? " without node " : " without nodes ";
   for (const NodeId node : stopped)
     without += (node == *stopped.begin() ? "" : ", ") + ToString(node);

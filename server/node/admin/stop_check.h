@@ -19,7 +19,8 @@ struct StopVerdict {
   std::vector<ShardId> groups;  // that could not write
   std::string reason;
 };
-// Only while `leader` runs. A node that has missed two reports counts as down.
+// Only while `leader` runs. A node that has missed two reports counts as down, and a link
+// that one of its ends complains about as cut.
 StopVerdict JudgeStop(PlacementPort& port, const PlacementLeader& leader,
                       const std::set<NodeId>& stopped);
 

@@ -17,7 +17,6 @@ constexpr Duration kClockRetryInterval = 250ms;
 constexpr Duration kClockSampleLifetime = 10s;
 // A sample is wrong by at most half of its round trip.
 constexpr Duration kMaxClockRoundTrip = 500ms;
-constexpr std::size_t kRoundTripSamples = 4;
 // Far beyond any date, and far from overflowing.
 constexpr WallMs kMaxClockSample = WallMs{1} << 56;
 
@@ -26,7 +25,6 @@ constexpr WallMs kMaxClockSample = WallMs{1} << 56;
 void ClockMonitor::SetMembers(NodeId self, const std::vector<NodeId>& members) {
   DECREE_CHECK(self && (!self_ || self_ == self));
   std::erase_if(peers_, [&](const auto& peer) { return !std::ranges::count(members, peer.first); });
-  std::erase_if(round_trips_, [&](const auto& peer) { return !peers_.contains(peer.first); });
   const bool first = !std::exchange(self_, self);
   for (const NodeId node : members) {
     if (node != self && peers_.try_emplace(node).second) Ask(node);
@@ -55,20 +53,6 @@ ClockReport ClockMonitor::Report() const {
   return report;
 }
 
-std::map<NodeId, Duration> ClockMonitor::RoundTrips() const {
-  std::map<NodeId, Duration> least;
-  for (const auto& [node, samples] : round_trips_) least[node] = std::ranges::min(samples);
-  return least;
-}
-
-void ClockMonitor::RecordRoundTrip(NodeId node, Duration elapsed, bool answered) {
-  // A peer that has never answered in time is at least that far away.
-  if (!answered && (round_trips_.contains(node) || elapsed < kMaxClockRoundTrip)) return;
-  std::vector<Duration>& samples = round_trips_[node];
-  if (samples.size() == kRoundTripSamples) samples.erase(samples.begin());
-  samples.push_back(elapsed);
-}
-
 void ClockMonitor::Tick() {
   if (stopped_) return;
   for (const auto& [node, peer] : peers_) Ask(node);
@@ -93,7 +77,6 @@ void ClockMonitor::OnAnswer(NodeId node, Instant sent, const RpcResponse& respon
   Peer& peer = found->second;
   peer.asking = false;
   const Instant now = executor_.Now();
-  RecordRoundTrip(node, now - sent, response.code == Errc::kOk);
   const Result<WallMs> wall = DecodeResponse<Method::kReadClock>(response);
   // Release 0.1.0 takes the call for one to the placement group, which it may not host.
   if (response.code == Errc::kInvalidArgument || response.code == Errc::kStaleMap) {

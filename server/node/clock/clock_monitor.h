@@ -1,5 +1,5 @@
 // Samples the wall clocks of the other nodes, and derives the ClusterClock and each node's skew.
-// The same calls measure the round trips between the nodes. Runs on the control executor.
+// Runs on the control executor.
 #pragma once
 
 #include <cstdint>
@@ -39,8 +39,6 @@ class ClockMonitor {
   void Stop() { stopped_ = true; }
   RpcResponse Answer(NodeId from);  // to Method::kReadClock
   ClockReport Report() const;
-  // The lowest of the latest few, which leaves queueing out. A silent peer keeps its figure.
-  std::map<NodeId, Duration> RoundTrips() const;
 
  private:
   struct Peer {
@@ -53,7 +51,6 @@ class ClockMonitor {
   void Tick();
   void Ask(NodeId node);
   void OnAnswer(NodeId node, Instant sent, const RpcResponse& response);
-  void RecordRoundTrip(NodeId node, Duration elapsed, bool answered);
   void Publish();
   void LogChanges(std::int64_t own_base, const ClockReading& reading);
 
@@ -61,7 +58,6 @@ class ClockMonitor {
   Hooks hooks_;
   NodeId self_;
   std::map<NodeId, Peer> peers_;
-  std::map<NodeId, std::vector<Duration>> round_trips_;  // oldest first, never empty
   ClusterClock clock_;
   ClockReading announced_;  // as ClockBase values, when `moved` was last set
   std::optional<std::int64_t> own_base_;

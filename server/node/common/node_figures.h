@@ -39,6 +39,8 @@ struct HostTimes {
   std::uint64_t swept_keys = 0;
   std::uint64_t archived_log_bytes = 0;
   std::uint64_t repeated_snapshots = 0;
+  std::uint64_t repaired_replicas = 0;
+  std::uint64_t forwarded = 0;       // calls to other nodes, for the clients of this one
   std::uint64_t follower_reads = 0;  // linearizable ones, answered under a read lease
   std::uint64_t writes_delayed_by_holders = 0;
 
@@ -57,6 +59,8 @@ struct HostTimes {
     swept_keys += others.swept_keys;
     archived_log_bytes += others.archived_log_bytes;
     repeated_snapshots += others.repeated_snapshots;
+    repaired_replicas += others.repaired_replicas;
+    forwarded += others.forwarded;
     follower_reads += others.follower_reads;
     writes_delayed_by_holders += others.writes_delayed_by_holders;
   }

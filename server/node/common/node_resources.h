@@ -9,6 +9,7 @@
 
 #include "kv/base/client_activity.h"
 #include "kv/engine/row_cache.h"
+#include "server/node/common/disk_health.h"
 #include "server/node/common/move_gate.h"
 #include "server/node/common/node_config.h"
 #include "server/node/common/old_clients.h"
@@ -43,8 +44,9 @@ struct NodeResources {
   // Writes count on followers too, because they share the node's log and threads.
   std::shared_ptr<ClientActivity> clients = std::make_shared<ClientActivity>();
   ClientActivity non_bulk_clients;  // bulk work (kv/api/bulk.h) must not yield to itself
-  std::map<const store::Disk*, MoveGate> move_gates;  // has all disks before any worker runs
-  SpaceLedgers space_ledgers;                         // likewise
+  std::map<const store::Disk*, MoveGate> move_gates;     // has all disks before any worker runs
+  SpaceLedgers space_ledgers;                            // likewise
+  std::map<const store::Disk*, DiskHealth> disk_health;  // likewise
   LocalShards local_shards;
   OldClients old_clients;
 

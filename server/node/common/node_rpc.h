@@ -130,15 +130,10 @@ struct ReportChanges {
   std::vector<ReplicaKey> removed;
   DECREE_FIELDS(id, base, report, removed)
 };
-struct Level6Report {
-  std::vector<NodeId> unreachable;
-  bool operator==(const Level6Report&) const = default;
-  DECREE_FIELDS(unreachable)
-};
 struct Level5Report {
   rebalance::NodeVitals node;
   std::vector<std::optional<rebalance::ReplicaVitals>> replicas;  // of those in `changes`
-  Trailing<Level6Report> level6 = {};
+  Trailing<rebalance::HealthReport> level6 = {};
   bool operator==(const Level5Report&) const = default;
   DECREE_FIELDS(node, replicas, level6)
 };
@@ -210,7 +205,8 @@ using decree::RelayedCall;  // the body of kRelay
 // kSnapshotClose -> empty; at every end of a fetch, after the rows are installed if it succeeded.
 struct SnapshotClose {
   std::uint64_t id = 0;
-  DECREE_FIELDS(id)
+  Trailing<ReplicaId> suspect = {};  // its files did not arrive whole, so it checks them; level 6
+  DECREE_FIELDS(id, suspect)
 };
 
 // The bodies of Method::kCompact, which starts the compaction of one replica and polls it.

@@ -30,17 +30,23 @@ PeerMonitor::Hooks PeerHooks(ControlContext& node) {
       return reply({Errc::kUnavailable});
     node.control_worker().Call(to, Channel::kControl, std::move(request), std::move(reply));
   };
-  const auto publish = [&node](const RelayRoutes& routes) {
-    node.PostToWorkers([routes](Worker& worker) { worker.SetRelayRoutes(routes); });
+  const auto publish = [&node](const PeerHealthTable& peers) {
+    node.PostToWorkers([peers](Worker& worker) { worker.SetPeers(peers); });
   };
-  return {call, publish};
+  const auto on_never_called = [&node] {
+    node.Log(LogLevel::kError,
+             "the other nodes cannot reach this node at " + node.config.advertise_rpc +
+                 "; check --advertise, DNS and the firewalls. It gets no replicas until they can");
+  };
+  return {call, publish, on_never_called};
 }
 
 ClockMonitor::Hooks ClockHooks(ControlContext& node, PeerMonitor& peers) {
   const auto call = [&node, &peers](NodeId to, RpcRequest request, RpcReply reply) {
     node.control_worker().Call(to, Channel::kControl, std::move(request),
-                               [&peers, to, reply = std::move(reply)](RpcResponse response) {
-                                 peers.OnClockSample(to, response);
+                               [&peers, to, sent = node.control_executor().Now(),
+                                reply = std::move(reply)](RpcResponse response) {
+                                 peers.OnClockSample(to, sent, response);
                                  reply(std::move(response));
                                });
   };
@@ -85,10 +91,10 @@ Control::Control(ControlContext& node)
                 }),
       peers_(node.control_executor(), PeerProbeTimeout(node.config), PeerHooks(node)),
       clocks_(node.control_executor(), ClockHooks(node, peers_)),
-      reporter_(node, catalogs_, maps_, tokens_, restores_, clocks_, peers_, link_,
+      reporter_(node, catalogs_, maps_, tokens_, restores_, peers_, link_,
                 [this](const std::string& reason) { OnDuplicate(reason); }),
       dispatcher_(node, {catalogs_, maps_, replicas_, placement_, restores_, duplicates_, search_,
-                         clocks_, format_, relay_, [this] { OnPlacementHost(); }}) {}
+                         clocks_, peers_, format_, relay_, [this] { OnPlacementHost(); }}) {}
 
 Control::~Control() = default;
 
@@ -299,6 +305,7 @@ void Control::OnClaimed(ClusterId by) {
 // ---- the end ----
 
 void Control::HandOver(Duration grace, std::function<void()> done) {
+  if (node_->serving && node_->has_peers) reporter_.AnnounceStop();
   node_->stopping = true;
   node_->follower_reads = false;
   node_->serving = false;
@@ -307,7 +314,12 @@ void Control::HandOver(Duration grace, std::function<void()> done) {
   desk_.Stop();
   FinishStart(Error(Errc::kShuttingDown, "stopped while starting"));
   const Instant deadline = node_->control_executor().Now() + grace;
-  AwaitZero(GiveUpLeaderships, deadline, [done = std::move(done)](std::size_t leading) {
+  const auto unfinished = [this](Worker& worker) {
+    const bool announces =
+        &worker.executor() == &node_->control_executor() && reporter_.announces();
+    return GiveUpLeaderships(worker) + (announces ? 1 : 0);
+  };
+  AwaitZero(unfinished, deadline, [done = std::move(done)](std::size_t leading) {
     if (leading != 0) SOMETIMES(leadership_kept_to_the_end);
     done();
   });

@@ -34,6 +34,10 @@ void ControlDispatcher::OnSnapshotReceived(store::Disk& disk, ReplicaKey key,
   });
 }
 
+void ControlDispatcher::OnRepairPostponed(ReplicaKey key) {
+  node_->control_executor().Post([this, key] { to_.replicas.Resume(key); });
+}
+
 void ControlDispatcher::OnReplicaFailed(store::Disk& disk, ReplicaKey key, const Error& error) {
   node_->control_executor().Post(
       [this, &disk, key, error] { to_.replicas.OnReplicaFailed(disk, key, error); });
@@ -53,6 +57,7 @@ void ControlDispatcher::HandleMethod(NodeId from, RpcRequest&& request, RpcReply
   } else if constexpr (kMethod == Method::kReport || kMethod == Method::kReportChanges) {
     to_.placement.HandleReport(request, std::move(reply));
   } else if constexpr (kMethod == Method::kReadClock) {
+    if (from) to_.peers.OnCalled();
     reply(to_.clocks.Answer(from));
   } else if constexpr (kMethod == Method::kRaiseFormat) {
     to_.format.Handle(request, [this, reply = std::move(reply)](RpcResponse response) {

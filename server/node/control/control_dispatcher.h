@@ -10,6 +10,7 @@
 #include "server/node/control/placement/relay.h"
 #include "server/node/control/replica_manager.h"
 #include "server/node/control/state/format_keeper.h"
+#include "server/node/health/peer_monitor.h"
 #include "server/node/worker/worker_listener.h"
 
 namespace decree::node {
@@ -25,6 +26,7 @@ class ControlDispatcher final : public WorkerListener {
     const DuplicateCheck& duplicates;
     ClusterSearch& search;
     ClockMonitor& clocks;
+    PeerMonitor& peers;
     FormatKeeper& format;
     Relay& relay;
     Task placement_changed;
@@ -38,6 +40,7 @@ class ControlDispatcher final : public WorkerListener {
   void OnPlacementChanged() override;
   void OnSnapshotReceived(store::Disk& disk, ReplicaKey key,
                           std::shared_ptr<store::Staging> snapshot) override;
+  void OnRepairPostponed(ReplicaKey key) override;
   void OnReplicaFailed(store::Disk& disk, ReplicaKey key, const Error& error) override;
 
  private:

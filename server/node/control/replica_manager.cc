@@ -21,8 +21,9 @@ void Answer(const RpcReply& reply, const Status& status) {
 
 }  // namespace
 
-// If a replica does not open, its disk is taken out. But too few open files, or a release older
-// than the data, are a mistake in the set-up: the start is refused, and the disk stays.
+// A worker repairs damaged rows. After any other error the disk is taken out. But too few open
+// files, or a release older than the data, are a mistake in the set-up: the start is refused, and
+// the disk stays.
 void ReplicaManager::OpenAll(const Done& refuse_start, const Task& done) {
   DECREE_CHECK(!started_);
   started_ = true;
@@ -244,7 +245,8 @@ void ReplicaManager::Reopen(store::Disk& disk, ReplicaKey key,
   if (!*shell || (*shell)->removed) return;
   // It must not open after its burial, but the burial may still fail.
   if (catalogs_.Changing(key)) return ReopenLater(disk, key, BeingChanged());
-  Suspend(key);
+  Worker& worker = node_->WorkerOf(key.shard);
+  worker.executor().Post([&worker, key] { worker.CloseHost(key); });
   auto done = [this, &disk, key](const Status& opened) {
     if (opened || node_->stopping) return;
     const Errc code = opened.error().code();

@@ -1,8 +1,9 @@
-// This node's one record of each peer: whether calls reach it, and through which other node if they
-// do not. Routing, reports and readiness all go by it. A wrong verdict costs only time.
+// Probes the peers, and keeps the link of each PeerHealth up to date: whether calls arrive, how
+// long they take, and through which other node they get there if they do not.
 //
-// While all is well it sends nothing, and learns from the periodic clock samples. After one without
-// an answer, it probes that peer until several in a row are answered. Runs on the control executor.
+// An idle node sends nothing, and learns from the periodic clock samples. It probes while it has
+// requests, and after a late or missing answer until that peer is well. Runs on the control
+// executor.
 #pragma once
 
 #include <functional>
@@ -12,26 +13,31 @@
 
 #include "kv/api/rpc.h"
 #include "kv/base/executor.h"
+#include "server/node/common/peer_health.h"
+#include "server/node/health/round_trips.h"
 
 namespace decree::node {
-
-// For an unreachable peer, a node that has just relayed a call to it. A dead peer has none.
-using RelayRoutes = std::map<NodeId, NodeId>;
 
 class PeerMonitor {
  public:
   struct Hooks {
     std::function<void(NodeId, RpcRequest, RpcReply)> call;
-    std::function<void(const RelayRoutes&)> publish;
+    std::function<void(const PeerHealthTable&)> publish;
+    Task on_never_called;  // peers answer this node, but none has called it
   };
 
   PeerMonitor(Executor& executor, Duration probe_timeout, Hooks hooks)
       : executor_(executor), probe_timeout_(probe_timeout), hooks_(std::move(hooks)) {}
 
   void SetPeers(const std::vector<NodeId>& peers);
-  void OnClockSample(NodeId peer, const RpcResponse& response);
+  void OnClockSample(NodeId peer, Instant sent, const RpcResponse& response);
+  void OnCalled() { was_called_ = true; }
+  void OnRequests();  // this node has just served or forwarded some
 
   std::vector<NodeId> Unreachable() const;  // directly, in order
+  // Their answers are often delayed, unlike those of another peer.
+  std::vector<NodeId> Late() const;
+  std::map<NodeId, Duration> LowestRoundTrips() const;
   // For how long a peer that is being probed has answered on no route. Zero for any other node.
   Duration SilenceOf(NodeId peer) const;
 
@@ -43,8 +49,11 @@ class PeerMonitor {
     unsigned answers = 0;            // likewise
     bool probing = false;
     bool unreachable = false;
-    NodeId relay;  // the last one that was tried
+    NodeId relay;               // the last one that was tried
+    unsigned relay_misses = 0;  // in a row
     bool relay_is_asked = false;
+    RoundTrips round_trips;
+    std::shared_ptr<PeerHealth> health = std::make_shared<PeerHealth>();
   };
 
   Peer* Find(NodeId node);
@@ -53,13 +62,16 @@ class PeerMonitor {
   void OnProbeEnded(NodeId node, Instant sent, bool answered);
   void ProbeThroughRelay(NodeId node, Peer& peer);
   NodeId NextRelay(NodeId after) const;
-  void SetRoute(NodeId node, NodeId relay);
+  bool IsLate(const Peer& peer) const;
+  void AddSample(Peer& peer, Instant sent, bool answered);
 
   Executor& executor_;
   const Duration probe_timeout_;
   Hooks hooks_;
   std::map<NodeId, Peer> peers_;
-  RelayRoutes routes_;
+  Instant probe_all_until_;
+  Instant first_answer_ = kNever;
+  bool was_called_ = false;
 };
 
 }  // namespace decree::node

@@ -19,6 +19,8 @@ constexpr Duration kCheckTimeout = 30s;  // plus the time that the shard takes a
 constexpr Duration kSuspectSearchEvery = 5s;
 constexpr Duration kSuspectAgainAfter = std::chrono::hours(1);
 constexpr std::size_t kShownDigestBytes = 200;
+constexpr const char* kDamagedAtSlot = "a replica is damaged at slot ";
+constexpr Duration kRepairedAgainAfter = 30s;
 
 Duration TimeAtMeanRate(std::uint64_t bytes) {
   return milliseconds(bytes / (kMeanCheckBytesPerS / 1000));
@@ -43,8 +45,8 @@ std::string DescribeDifference(const CheckedShard& checked) {
             replica.digest.substr(0, kShownDigestBytes);
   }
   if (digests.size() <= 1 && !unreadable) return {};
-  return (unreadable ? "a replica is damaged at slot " : "the replicas differ at slot ") +
-         ToString(checked.slot) + ": " + text;
+  return (unreadable ? kDamagedAtSlot : "the replicas differ at slot ") + ToString(checked.slot) +
+         ": " + text;
 }
 
 }  // namespace
@@ -156,14 +158,27 @@ void BackgroundCheck::CompareNext() {
   }));
 }
 
-// These need not wait for their turn: a shard that differed before its members changed, and one
-// whose replicas report different sizes for the same slot.
+// Below format level 6 no report names damage, so the shard is simply tried again.
+bool BackgroundCheck::MayBeRepaired(ShardId shard) const {
+  const auto last = suspected_at_.find(shard);
+  if (last != suspected_at_.end() && Now() - last->second < kRepairedAgainAfter) return false;
+  return std::ranges::none_of(port_.state()->Shard(shard)->entry.replicas, [&](const auto& place) {
+    return !leader_.Alive(place.node) || leader_.monitor().DamageOf(shard, place) != nullptr;
+  });
+}
+
+// These need not wait for their turn: a shard that differed before a repair or a change of members,
+// and one whose replicas report different sizes for the same slot.
 std::optional<ShardId> BackgroundCheck::FindSuspect() {
   if (Now() < search_at_) return std::nullopt;
   search_at_ = Now() + kSuspectSearchEvery;
   for (const auto& [shard, difference] : Differences()) {
     const Epoch epoch = port_.state()->Shard(shard)->entry.epoch;
     if (CanCompare(shard) && std::exchange(compared_in_[shard], epoch) != epoch) return shard;
+    if (difference.starts_with(kDamagedAtSlot) && CanCompare(shard) && MayBeRepaired(shard)) {
+      suspected_at_[shard] = Now();
+      return shard;
+    }
   }
   std::map<ShardId, const ReplicaReport*> newest;
   for (const auto& [node, heard] : leader_.heard()) {

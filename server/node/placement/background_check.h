@@ -37,6 +37,7 @@ class BackgroundCheck {
   std::optional<ShardId> FindSuspect();
   std::optional<ShardId> NextOfPass();
   std::uint64_t BytesOf(ShardId shard) const;
+  bool MayBeRepaired(ShardId shard) const;
   bool CanCompare(ShardId shard) const;
   Instant Now() const { return port_.executor().Now(); }
 

@@ -124,7 +124,7 @@ void MoveDriver::Poll(const TaskPtr& task) {
   }
   // A voter that stays is not given up for being cut off, because the quorum may depend on it.
   for (const ReplicaPlace& end : {move->source, move->target}) {
-    if (!end.replica || move->splits() || !port_->IsCutOff(move->shard, end.node)) continue;
+    if (!end.replica || move->splits() || !port_->IsCutOff(move->shard, end)) continue;
     conditions.gone.try_emplace(end.replica,
                                 rebalance::Gone{rebalance::GoneCause::kNodeSilent, end.node});
   }

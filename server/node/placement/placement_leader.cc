@@ -103,6 +103,8 @@ void PlacementLeader::Transfer(const rebalance::PlannedTransfer& transfer,
       ChangeKind::kTransferLeader, {}, shard->entry.epoch, {transfer.to_replica, transfer.to}};
   auto then = [this, transfer, done = std::move(done)](const RpcResponse& response) {
     const bool handed = response.code == Errc::kOk;
+    if (handed || response.code == Errc::kUnavailable || response.code == Errc::kOutcomeUnknown)
+      scheduler_.OnTransferEnded(transfer.to, handed, Now());
     const rebalance::NoteTransfer note{transfer.shard, transfer.from, transfer.to, transfer.reason};
     if (handed) port_->Propose(note, [](const CommandResult&) {});
     if (handed) port_->OnHandedOver(transfer.shard, transfer.from, response);

@@ -33,7 +33,7 @@ class PlacementLeader {
   bool LedLately(ShardId shard) const { return monitor_.LedLately(shard, Now()); }
   std::vector<NodeId> Suspects() const;
   bool Unreachable(NodeId node) const { return monitor_.Unreachable(node, Now()); }
-  bool HasSlowDisk(NodeId node) const { return monitor_.HasSlowDisk(node); }
+  bool IsUnhealthy(NodeId node) const { return monitor_.IsUnhealthy(node); }
   std::vector<NodeId> Unheard() const { return monitor_.Unheard(*port_->state(), Now()); }
   bool AllHeard() const { return Unheard().empty(); }
   bool AwaitsFirstReports() const {

@@ -62,8 +62,9 @@ class PlacementPort {
   virtual bool IsStale(ShardId /*shard*/, const ReplicaPlace& /*place*/) { return false; }
   // As in ClusterMonitor.
   virtual bool IsStuck(ShardId /*shard*/, const ReplicaPlace& /*place*/) { return false; }
-  // Its node reports, but is cut off from most others, and does not lead the shard.
-  virtual bool IsCutOff(ShardId /*shard*/, NodeId /*node*/) { return false; }
+  // Its node reports, but is cut off from most others or its disk hangs. It does not lead the
+  // shard.
+  virtual bool IsCutOff(ShardId /*shard*/, const ReplicaPlace& /*place*/) { return false; }
   virtual std::optional<std::uint64_t> DiskBytes(ShardId /*shard*/) { return std::nullopt; }
   virtual void OnChecked(const CheckedShard& /*checked*/) {}  // a comparison has ended
   // A leadership transfer of the planner has succeeded.

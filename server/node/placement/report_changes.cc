@@ -78,9 +78,14 @@ Level3Report ToLevel3(const ReportChanges& changes, FormatLevel level) {
     if (level >= kFormatLevel4) report.level4->storage.push_back(replica.storage);
     if (level >= kFormatLevel5) report.level4->level5->replicas.push_back(replica.vitals);
   }
+  // The placement leader could not tell them from work that a split would spread.
+  for (ReplicaReport& replica : report.changes.report.replicas) {
+    if (level < kFormatLevel5 && replica.vitals)
+      replica.ops_per_s -= replica.vitals->direct_reads_per_s;
+  }
   if (level >= kFormatLevel4) report.level4->limits = changes.report.limits;
   if (level >= kFormatLevel5) report.level4->level5->node = changes.report.vitals;
-  if (level >= kFormatLevel6) *report.level4->level5->level6 = {changes.report.unreachable};
+  if (level >= kFormatLevel6) *report.level4->level5->level6 = changes.report.health;
   return report;
 }
 
@@ -92,7 +97,7 @@ ReportChanges FromLevel3(Level3Report report) {
   report.level4->storage.resize(node.replicas.size());
   Level5Report& level5 = *report.level4->level5;
   node.vitals = std::move(level5.node);
-  node.unreachable = std::move(level5.level6->unreachable);
+  node.health = std::move(*level5.level6);
   level5.replicas.resize(node.replicas.size());
   report.replica_splits.resize(node.replicas.size());
   for (std::size_t i = 0; i < node.replicas.size(); ++i) {

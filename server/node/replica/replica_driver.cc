@@ -27,7 +27,7 @@ void ReplicaDriver::Append(ShardHost& host, consensus::Persist&& record,
   store::Log* const log = &host.disk().log();
   auto batch = std::ranges::find(log_batches_, log, &LogBatch::log);
   if (batch == log_batches_.end()) {
-    batch = log_batches_.insert(batch, {log, {}, {}});
+    batch = log_batches_.insert(batch, {log, host.disk_health().syncs.Begin(), {}, {}});
     batch->entries.reserve(driving_.size());
     batch->waiters.reserve(driving_.size());
   }
@@ -54,7 +54,9 @@ void ReplicaDriver::Pass() {
 }
 
 void ReplicaDriver::Write(LogBatch& batch) {
-  auto report = [executor = &executor_, waiters = std::move(batch.waiters)](Status status) mutable {
+  auto report = [executor = &executor_, pending = std::move(batch.pending),
+                 waiters = std::move(batch.waiters)](Status status) mutable {
+    pending.reset();
     executor->Post([waiters = std::move(waiters), status = std::move(status)]() mutable {
       for (Waiter& waiter : waiters) {
         const std::shared_ptr<ShardHost> host = waiter.host.lock();

@@ -11,6 +11,7 @@
 #include "kv/base/executor.h"
 #include "kv/base/scope.h"
 #include "kv/engine/disk.h"
+#include "kv/fs/pending_operations.h"
 
 namespace decree::node {
 
@@ -29,7 +30,9 @@ class HostOwner {
   virtual void HostChanged(ShardHost& host) = 0;
   // The host has closed, and must be opened again over the rows of a snapshot.
   virtual void ReplaceRows(ShardHost& host, std::unique_ptr<store::Staging> rows) = 0;
-  // The disk refused a write: the host has stopped for good (P8).
+  // A file of the host's rows is unreadable. The host goes on.
+  virtual void HostDamaged(ShardHost& host, const Error& error) = 0;
+  // The host has stopped on a storage error.
   virtual void HostFailed(ShardHost& host, const Error& error) = 0;
 
  protected:
@@ -61,6 +64,7 @@ class ReplicaDriver {
   };
   struct LogBatch {
     store::Log* log;
+    store::PendingOperations::Ticket pending;
     std::vector<store::LogEntry> entries;
     std::vector<Waiter> waiters;  // one per entry
   };

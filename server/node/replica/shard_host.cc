@@ -42,15 +42,17 @@ ShardHost::ShardHost(HostEnv& env, ReplicaDriver& driver, store::Disk& disk, Rep
       machine_(std::move(machine)),
       kv_(dynamic_cast<store::KvMachine*>(machine_.get())),
       replica_(std::move(replica)),
-      context_(env, key, *replica_),
+      context_(env, disk, key, *replica_),
       leadership_(context_, *replica_),
-      watchdog_(*this, kStallElectionTimeouts * env.config().consensus.election_max),
+      damage_(context_, *engine_,
+              [this](const Error& error) { driver_.owner().HostDamaged(*this, error); }),
+      lease_gate_(context_, *replica_),
       tombstones_(context_, *engine_),
-      writes_(context_, *this, *replica_, *engine_, *machine_, tombstones_, watchdog_),
+      writes_(context_, *this, *replica_, *engine_, *machine_, tombstones_),
       recovery_(context_, *replica_, kv_, writes_),
       locks_(context_, *this, *replica_, kv_, writes_, recovery_),
-      applier_(context_, *this, *this, *replica_, *engine_, *machine_, tombstones_, watchdog_),
-      executor_(context_, *engine_, kv_, tombstones_, watchdog_),
+      applier_(context_, *this, *this, *replica_, *engine_, *machine_, tombstones_),
+      executor_(context_, *engine_, kv_, tombstones_),
       publisher_(context_, *replica_, *engine_, kv_, tombstones_, writes_.clock()),
       reads_(context_, *this, *replica_, kv_, locks_, executor_, writes_.clock(),
              publisher_.state()),
@@ -121,8 +123,8 @@ Result<std::shared_ptr<ShardHost>> ShardHost::Open(HostEnv& env, ReplicaDriver& 
 }
 
 // P9: corrupt is not absent. Rows that end below what the log let go of, or from which the log does
-// not lead on to what it knows to be chosen, were lost: with them votes are, which a quorum may
-// count on.
+// not lead on to what it knows to be chosen, were lost. The replica must not vote until a snapshot
+// has replaced them.
 Status ShardHost::CheckRows(Slot trimmed, Slot watermark) const {
   if (facts().applied >= trimmed && replica_->chosen() >= watermark) return {};
   if (DECREE_BUG(LOST_ROWS_ACCEPTED)) return {};
@@ -210,7 +212,8 @@ void ShardHost::Drive() {
     CarryOutAll();
     if (writes_.HasWaiting()) Mark();
   }
-  if (!closed() && publisher_.UpdateDemand(applied_writes_, watchdog_.stalled())) CarryOutAll();
+  if (!closed() && publisher_.UpdateDemand(applied_writes_, damage_.damaged())) CarryOutAll();
+  lease_gate_.TimeVotes();
   if (!closed()) ScheduleDeadlines(requests.tick);
   publisher_.Publish();  // the driver sends this pass's messages only afterwards
   driving_ = false;
@@ -220,6 +223,8 @@ void ShardHost::Step(consensus::Envelope& envelope) {
   if (closed() || !context_.Hear(envelope.shard)) return;
   log_search_.OnMessage(envelope.message);
   if (sender_.ShouldIsolate() || !truncator_.Admit(envelope.message)) return;
+  const bool asks_for_lease = std::holds_alternative<consensus::ReadLeaseRequest>(envelope.message);
+  if (asks_for_lease && !lease_gate_.Admit(envelope.from)) return;
   const auto* heartbeat = std::get_if<consensus::Heartbeat>(&envelope.message);
   const WallMs leader_time = heartbeat ? heartbeat->time_ms : 0;
   replica_->Receive(Now(), envelope.from, std::move(envelope.message));
@@ -240,16 +245,18 @@ bool ShardHost::Tick() {
   compactions_.CompactIfDue(now);
   sweeper_.RunIfDue();
   recounter_.RunIfDue();
-  if (watchdog_.CheckStall(now) || writes_.CheckStall()) HandOver();
+  // The worker does not wait for reads, so a leader whose disk hangs would keep leading.
+  const bool hangs = context_.awaits_read() && context_.ReadsHang() && now >= next_stall_transfer_;
+  if (hangs) next_stall_transfer_ = now + StallTimeout(env().config().consensus);
+  if (hangs || writes_.CheckStall()) HandOver();
   watches_.Serve();
   return writes_.IsExpiryDue();
 }
 
 Instant ShardHost::FirstDeadline() const {
   return std::min({replica_wake_at_, membership_.deadline(), watches_.deadline(),
-                   watchdog_.deadline(), compactions_.deadline(), leadership_.deadline(),
-                   recovery_.deadline(), locks_.deadline(), sweeper_.deadline(),
-                   recounter_.deadline()});
+                   compactions_.deadline(), leadership_.deadline(), recovery_.deadline(),
+                   locks_.deadline(), sweeper_.deadline(), recounter_.deadline()});
 }
 
 // All parts are asked only once the timer is used up, or dropped for sleep. Otherwise they call
@@ -314,6 +321,8 @@ void ShardHost::SendAll(std::vector<consensus::Outgoing>& messages) {
     if (heartbeat != nullptr && leadership_.leads()) {
       heartbeat->time_ms = writes_.clock().HeartbeatTime();
     }
+    if (std::holds_alternative<consensus::Learn>(outgoing.message) && !truncator_.MayAskForLog())
+      continue;
     if (const auto* page = std::get_if<consensus::Learned>(&outgoing.message)) {
       sender_.OnLearn(outgoing.to.id, page->first);
       if (page->decrees.empty() && truncator_.archive().Answer(outgoing.to, *page)) continue;
@@ -467,7 +476,8 @@ rebalance::ReplicaStatus ShardHost::Describe() const {
   status.compared_bytes = digests_.bytes_read();
   status.comparing = digests_.RunningSlots();
   status.digests = digests_.finished();
-  if (receiver_.problem() != Errc::kOk) status.problem = receiver_.problem().ToString();
+  if (receiver_.problem() != Errc::kOk && receiver_.NeedsSnapshot())
+    status.problem = receiver_.problem().ToString();
   return status;
 }
 

@@ -20,9 +20,9 @@
 #include "rebalance/move/move.h"
 #include "server/node/replica/context/host_env.h"
 #include "server/node/replica/context/leadership_tracker.h"
-#include "server/node/replica/context/read_watchdog.h"
 #include "server/node/replica/context/replica_context.h"
 #include "server/node/replica/membership/membership_changer.h"
+#include "server/node/replica/read/lease_gate.h"
 #include "server/node/replica/read/read_executor.h"
 #include "server/node/replica/read/read_publisher.h"
 #include "server/node/replica/read/read_queue.h"
@@ -30,6 +30,7 @@
 #include "server/node/replica/replica_driver.h"
 #include "server/node/replica/storage/applier.h"
 #include "server/node/replica/storage/compaction_trigger.h"
+#include "server/node/replica/storage/damage_detector.h"
 #include "server/node/replica/storage/digest_runner.h"
 #include "server/node/replica/storage/log_truncator.h"
 #include "server/node/replica/storage/recounter.h"
@@ -158,6 +159,8 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   // ---- facts ----
   const ReplicaKey& key() const { return context_.key(); }
   store::Disk& disk() const { return *disk_; }
+  DiskHealth& disk_health() const { return context_.disk_health(); }
+  DamageDetector& damage() { return damage_; }
   const store::Engine& engine() const { return *engine_; }
   const consensus::Replica& replica() const { return *replica_; }
   const store::MachineFacts& facts() const { return machine_->facts(); }
@@ -239,12 +242,14 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   std::vector<consensus::Envelope> inbox_;
   Instant replica_wake_at_ = kNever;
   Instant tick_at_ = kNever;
+  Instant next_stall_transfer_;
   std::uint64_t last_report_ = 0;
   Timer timer_;
 
   // Each part refers only to members declared above it.
   LeadershipTracker leadership_;
-  ReadWatchdog watchdog_;
+  DamageDetector damage_;
+  LeaseGate lease_gate_;
   TombstoneTracker tombstones_;
   WritePipeline writes_;
   TransactionRecovery recovery_;

@@ -151,7 +151,7 @@ SnapshotFetch::SnapshotFetch(HostEnv& env, store::Disk& disk, ReplicaKey key, co
   pull_->partial = std::move(partial);
   pull_->room = std::move(room);
   pull_->done = std::move(done);
-  pull_->Open(source.here, Slot{});
+  pull_->Open(source.here, source.at_least);
 }
 
 SnapshotFetch::~SnapshotFetch() {
@@ -571,6 +571,13 @@ void SnapshotFetch::Pull::Fail(const Error& why) {
 
 void SnapshotFetch::Pull::Finish(Result<std::unique_ptr<store::Staging>> result) {
   DECREE_CHECK(writing == 0 && (!result || phase == FetchPhase::kVerifying));
+  const bool unreadable =
+      !result && (result.error() == Errc::kCorruption || result.error() == Errc::kIo);
+  if (unreadable && env->format_level() >= kFormatLevel6) {
+    env->Call(from.node, Channel::kBulk,
+              MakeCall<Method::kSnapshotClose>(group, 1000, SnapshotClose{0, {from.id}}),
+              [](RpcResponse) {});
+  }
   phase.Enter(FetchPhase::kEnded);
   Done finished = std::move(done);
   done = nullptr;

@@ -37,6 +37,7 @@ class SnapshotFetch {
     bool chunks = false;       // an answer that brought the files would not arrive in time
     std::optional<ShardId> group = {};  // of its members; none: the replica's own shard
     std::uint64_t shard_bytes = 0;      // as far as is known
+    Slot at_least = {};                 // that the rows must cover
   };
 
   // `key` is the replica to fill, `room` what its disk has promised it. Dropping the fetch abandons

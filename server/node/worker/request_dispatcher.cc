@@ -172,8 +172,13 @@ void RequestDispatcher::Handle(const RpcRequest& request, RpcReply&& reply) {
     services_.snapshots.Read(*body, worker_, std::move(reply));
   } else if constexpr (kMethod == Method::kBackupRead) {
     services_.backups.ReadLent(*body, worker_, std::move(reply));
-  } else if constexpr (kMethod == Method::kSnapshotClose || kMethod == Method::kBackupClose) {
-    (kMethod == Method::kBackupClose ? services_.backups : services_.snapshots).Close(body->id);
+  } else if constexpr (kMethod == Method::kSnapshotClose) {
+    if (const auto source = worker_.Find({request.shard, *body->suspect}))
+      source->damage().Verify();
+    services_.snapshots.Close(body->id);
+    reply(RpcResponse{});
+  } else if constexpr (kMethod == Method::kBackupClose) {
+    services_.backups.Close(body->id);
     reply(RpcResponse{});
   } else {
     static_assert(kNeedsReplica, "the method has no handler");
@@ -227,6 +232,10 @@ void RequestDispatcher::HandleStatus(const StatusRequest& status, const RpcReply
   if (host && status.key.replica) host->WakeUp();
   if (host && status.pace) host->SetFetchPace(*status.pace);
   if (host) answer = host->Describe();
+  if (const ReplicaRepair* repair = worker_.repairs().Find(status.key)) {
+    answer.exists = true;
+    answer.problem = repair->damage().ToString();
+  }
   if (const std::optional<std::uint64_t>& limit = *status.write_limit) {
     if (host) host->SetWriteLimit(*limit);
     answer.log = host ? host->DescribeLog() : rebalance::LogStatus();

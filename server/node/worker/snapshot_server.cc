@@ -70,6 +70,9 @@ void SnapshotServer::Open(ShardHost& host, const SnapshotOpen& open, HostEnv& en
       return Refer(host, *other, open.reader, env, reply);
     }
   }
+  if (host.damage().damaged()) {
+    return reply(Refuse(Error(Errc::kCorruption, "the source replica is damaged")));
+  }
   const consensus::Config& config = host.replica().config();
   const consensus::Member* reader = config.Find(open.reader);
   SnapshotInfo info;

@@ -44,6 +44,7 @@ class Worker::NodeCourier : public Courier {
     if (!to || to == worker_->node()) {
       return worker_->CallHere(std::move(request), std::move(reply));
     }
+    ++worker_->times().forwarded;
     // The request has been authorized here, and carries its own session and timeout.
     if (const NodeId relay = worker_->RelayFor(to))
       request = RelayedTo(std::exchange(to, relay), std::move(request));
@@ -58,6 +59,13 @@ class Worker::NodeCourier : public Courier {
   }
   void OnRead(ShardId shard) override {
     if (const LocalShard* local = worker_->local_shard(shard)) local->Count(ReadPath::kWorker);
+  }
+
+  Duration DistanceOf(NodeId node) override {
+    if (const NodeId relay = worker_->RelayFor(node))
+      return 2 * worker_->peer(relay).link().round_trip.load();
+    const PeerHealth::Link& link = worker_->peer(node).link();
+    return link.impaired ? Duration(1s) : link.round_trip.load();
   }
 
  private:
@@ -87,6 +95,7 @@ void Worker::OpenReplica(store::Disk& disk, ReplicaKey key, const consensus::Con
                          std::shared_ptr<store::Staging> received,
                          std::function<void(Status)> done) {
   if (hosts_.count(key)) return done({});
+  repairs_.OnOpening(key);
   // The disk would refuse while the former rows are open, and a received snapshot would be lost.
   if (std::ranges::find(still_read_, key, &ShardHost::key) != still_read_.end()) {
     const auto again = [=, this, &disk] { OpenReplica(disk, key, genesis, room, received, done); };
@@ -120,7 +129,19 @@ Status Worker::OnRowsOpened(store::Disk& disk, ReplicaKey key,
   if (closed_disks_.contains(&disk)) {
     return Error(Errc::kUnavailable, "disk " + disk.path() + " is out of service");
   }
-  if (hosts_.count(key)) return {};
+  const bool from_snapshot = stored && stored->from_snapshot;
+  Status opened = hosts_.count(key) ? Status() : OpenHost(disk, key, room, std::move(stored));
+  repairs_.OnOpened(key, opened && from_snapshot);
+  // A node without peers has the only copy. Whoever starts it has to hear that it is incomplete.
+  const bool may_stay_closed = node_->has_peers || repairs_.Find(key) != nullptr;
+  if (opened || opened.error() != Errc::kCorruption || !may_stay_closed) return opened;
+  repairs_.OnDamage(disk, key, opened.error());
+  return {};
+}
+
+Status Worker::OpenHost(store::Disk& disk, ReplicaKey key,
+                        const std::shared_ptr<SpacePromise>& room,
+                        Result<ShardHost::Stored> stored) {
   if (!stored) return stored.error();
   auto host = ShardHost::Open(*this, driver_, disk, key, *std::move(stored));
   if (!host) return host.error();
@@ -131,6 +152,11 @@ Status Worker::OnRowsOpened(store::Disk& disk, ReplicaKey key,
 }
 
 void Worker::CloseReplica(ReplicaKey key) {
+  repairs_.Cancel(key);
+  CloseHost(key);
+}
+
+void Worker::CloseHost(ReplicaKey key) {
   const auto found = hosts_.find(key);
   if (found == hosts_.end()) return;
   snapshots_.DropReplica(key);
@@ -152,6 +178,7 @@ void Worker::DestroyUnreadHosts() {
 
 void Worker::CloseAll() {
   closed_ = true;
+  repairs_.CancelAll();
   coordinators_.Close();
   subscriptions_.Close();
   admission_.RefuseWaiting();
@@ -165,6 +192,7 @@ void Worker::CloseAll() {
 
 void Worker::CloseDisk(const store::Disk& disk) {
   closed_disks_.insert(&disk);
+  repairs_.CancelAll(&disk);
   backups_.DropDisk(disk);
   std::vector<ReplicaKey> gone;
   for (const auto& [key, host] : hosts_) {
@@ -212,10 +240,8 @@ void Worker::Call(NodeId to, Channel channel, RpcRequest request, RpcReply reply
   CallHere(std::move(request), TimedReply(executor(), timeout, std::move(reply)));
 }
 
-NodeId Worker::RelayFor(NodeId peer) const {
-  const auto route = relay_routes_.find(peer);
-  if (route == relay_routes_.end() || DECREE_BUG(CUT_LINK_NOT_BYPASSED)) return {};
-  return route->second;
+NodeId Worker::RelayFor(NodeId node) {
+  return DECREE_BUG(CUT_LINK_NOT_BYPASSED) ? NodeId() : peer(node).link().relay.load();
 }
 
 void Worker::CallShard(ShardId shard, Method method, std::string body, Duration timeout,
@@ -248,9 +274,18 @@ void Worker::ReplaceRows(ShardHost& host, std::unique_ptr<store::Staging> rows) 
   listener_->OnSnapshotReceived(host.disk(), host.key(), std::move(rows));
 }
 
+void Worker::HostDamaged(ShardHost& host, const Error& error) {
+  repairs_.OnDamage(host.disk(), host.key(), error);
+}
+
+// If it is the log that is damaged, the repair finds that and fails the disk.
 void Worker::HostFailed(ShardHost& host, const Error& error) {
   driver_.NoteChanged(host);
-  listener_->OnReplicaFailed(host.disk(), host.key(), error);
+  if (error != Errc::kCorruption) return listener_->OnReplicaFailed(host.disk(), host.key(), error);
+  executor().Post(scope_.Guard([this, key = host.key()] {
+    if (!Find(key)) CloseHost(key);
+  }));
+  HostDamaged(host, error);
 }
 
 }  // namespace decree::node

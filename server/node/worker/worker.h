@@ -13,7 +13,7 @@
 
 #include "kv/routing/router.h"
 #include "server/node/common/concurrency_limit.h"
-#include "server/node/health/peer_monitor.h"
+#include "server/node/worker/repair_service.h"
 #include "server/node/replica/context/host_env.h"
 #include "server/node/replica/shard_host.h"
 #include "server/node/worker/message_router.h"
@@ -40,6 +40,7 @@ class Worker final : public HostEnv, private HostOwner {
                    std::shared_ptr<SpacePromise> room, std::shared_ptr<store::Staging> received,
                    std::function<void(Status)> done);
   void CloseReplica(ReplicaKey key);
+  void CloseHost(ReplicaKey key);  // the same, but a repair of the replica goes on
   void CloseAll();  // for good: nothing is opened or sent any more
   void CloseDisk(const store::Disk& disk);
   // A host that has closed for a failure may have no rows any more: nobody finds it.
@@ -50,8 +51,8 @@ class Worker final : public HostEnv, private HostOwner {
   bool closed() const { return closed_; }
   void NoteChanged(ShardHost& host) { driver_.NoteChanged(host); }  // for TakeChanged
   Router& router() { return *router_; }
-  void SetRelayRoutes(RelayRoutes routes) { relay_routes_ = std::move(routes); }
-  NodeId RelayFor(NodeId peer) const;  // 0: call it directly
+  const RepairService& repairs() const { return repairs_; }
+  NodeId RelayFor(NodeId node);  // 0: call it directly
   SpaceGate& space_gate() { return admission_.space_gate(); }
   HostTimes TakeTimes() { return std::exchange(times(), HostTimes()); }  // since the last call
   // The replicas that opened, closed or did anything since the last call, in no particular order.
@@ -70,10 +71,13 @@ class Worker final : public HostEnv, private HostOwner {
   }
   void HostChanged(ShardHost& host) override;
   void ReplaceRows(ShardHost& host, std::unique_ptr<store::Staging> rows) override;
+  void HostDamaged(ShardHost& host, const Error& error) override;
   void HostFailed(ShardHost& host, const Error& error) override;
 
   Status OnRowsOpened(store::Disk& disk, ReplicaKey key, const std::shared_ptr<SpacePromise>& room,
                       Result<ShardHost::Stored> stored);
+  Status OpenHost(store::Disk& disk, ReplicaKey key, const std::shared_ptr<SpacePromise>& room,
+                  Result<ShardHost::Stored> stored);
   void DestroyUnreadHosts();
   void CallHere(RpcRequest request, RpcReply reply);
 
@@ -94,7 +98,7 @@ class Worker final : public HostEnv, private HostOwner {
   SubscriptionService subscriptions_;
   MessageRouter messages_;
   RequestDispatcher requests_;
-  RelayRoutes relay_routes_;
+  RepairService repairs_{*this, *listener_};
   std::unique_ptr<NodeCourier> courier_;
   std::unique_ptr<Router> router_;
 };

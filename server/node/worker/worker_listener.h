@@ -27,6 +27,8 @@ class WorkerListener {
   // The replica has closed and must be reopened with `snapshot` in place of its data.
   virtual void OnSnapshotReceived(store::Disk& disk, ReplicaKey key,
                                   std::shared_ptr<store::Staging> snapshot) = 0;
+  // A damaged replica has closed and gets no snapshot now. It must be reopened with its old data.
+  virtual void OnRepairPostponed(ReplicaKey key) = 0;
   // The replica has stopped on a storage error. kBusy is temporary; any other error fails the disk.
   virtual void OnReplicaFailed(store::Disk& disk, ReplicaKey key, const Error& error) = 0;
 };

@@ -71,20 +71,6 @@ TEST_F(ClockMonitorTest, DropsLateAnswersAndOldSamples) {
   EXPECT_FALSE(monitor_.Report().cluster.from_majority);
 }
 
-TEST_F(ClockMonitorTest, ARoundTripIsTheLowestOfTheLatestAndOutlastsSilence) {
-  const auto answer_after = [&](Duration time, Errc code) {
-    now_ = now_ + time;
-    Reply(2, code);
-    RunTick();
-    return monitor_.RoundTrips().at(NodeId{2});
-  };
-  EXPECT_EQ(answer_after(500ms, Errc::kOutcomeUnknown), 500ms);
-  EXPECT_EQ(answer_after(2ms, Errc::kOk), 2ms);
-  for (int i = 0; i < 5; ++i) EXPECT_EQ(answer_after(500ms, Errc::kOutcomeUnknown), 2ms);
-  for (int i = 0; i < 3; ++i) EXPECT_EQ(answer_after(120ms, Errc::kOk), 2ms);
-  EXPECT_EQ(answer_after(120ms, Errc::kOk), 120ms);
-}
-
 TEST_F(ClockMonitorTest, DoesNotWaitForNodesOfTheFirstRelease) {
   Reply(2, Errc::kInvalidArgument);
   Reply(3, Errc::kStaleMap);

@@ -140,6 +140,41 @@ TEST_F(FollowerReadTest, AHolderWhoseReadsHangGivesUpItsLease) {
   EXPECT_EQ(GetOnWorker(Key("a")), "not_leader");
 }
 
+TEST_F(FollowerReadTest, AHolderWithAHangingDiskLosesItsLeaseUntilItHasCaughtUp) {
+  const auto read_for = [this](Duration time) {
+    for (Duration passed{}; passed < time; passed += 10ms) {
+      holder_.local_shard(HostCluster::kShard)->Count(ReadPath::kWorker);
+      Pass(10ms);
+    }
+  };
+  holder_.background_delay = 1s;
+  const Pending first = StartWrite({.key = Key("a"), .value = "2"});
+  read_for(consensus::Options{}.lease + consensus::Options{}.heartbeat);
+  EXPECT_TRUE(first->has_value());
+  holder_.background_delay = 1ms;
+  const Pending second = StartWrite({.key = Key("a"), .value = "3"});
+  read_for(20ms);
+  EXPECT_TRUE(second->has_value());
+  EXPECT_EQ(holder_.GetDirectly(Key("c")), "declined");
+  read_for(3s);
+  EXPECT_EQ(holder_.GetDirectly(Key("a")), "3");
+}
+
+TEST_F(FollowerReadTest, AFollowerThatIsBehindGetsNoFirstLease) {
+  Pass(15s);
+  holder_.deaf = true;
+  EXPECT_EQ(Verdict(cluster_.Put(Key("a"), "2")).code, Errc::kOk);
+  const ShardHost& host = *cluster_.AwaitLeader();
+  const consensus::Replica& leader = host.replica();
+  const ReplicaContext context(holder_, *holder_.disk, host.key(), leader);
+  LeaseGate gate(context, leader);
+  const consensus::Member follower = *leader.config().Find(holder_.host->key().replica);
+  EXPECT_FALSE(gate.Admit(follower));
+  holder_.deaf = false;
+  Pass(500ms);
+  EXPECT_TRUE(gate.Admit(follower));
+}
+
 TEST_F(FollowerReadTest, TheShardSleepsOnceNobodyReads) {
   EXPECT_GE(holder_.host->local_reads(), 100U);
   Pass(15s);

@@ -171,6 +171,23 @@ TEST_F(HostMemoryTest, ALeaderThatGetsNoMemoryTransfersLeadership) {
   EXPECT_NE(cluster_.AwaitLeader(), leader_->host.get());
 }
 
+TEST_F(HostMemoryTest, AFollowerThatCannotStoreAWriteIsNotSentItAgainAndAgain) {
+  HostNode& follower = cluster_.Follower();
+  int copies = 0;
+  cluster_.on_send = [&](const consensus::Envelope& sent) {
+    const auto* accept = std::get_if<consensus::Accept>(&sent.message);
+    const auto* page = std::get_if<consensus::Learned>(&sent.message);
+    if (sent.to.node == follower.node())
+      copies += (accept && !accept->decrees.empty()) || (page && !page->decrees.empty()) ? 1 : 0;
+  };
+  Occupy(follower);
+  StartLargeWrite();
+  cluster_.executor().RunFor(2s);
+  cluster_.on_send = nullptr;
+  EXPECT_EQ(outcome_, Errc::kOk);
+  EXPECT_EQ(copies, 1);
+}
+
 TEST_F(HostMemoryTest, AFollowerWithoutMemoryCatchesUpLater) {
   HostNode& follower = cluster_.Follower();
   Occupy(follower);

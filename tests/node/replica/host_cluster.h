@@ -63,6 +63,7 @@ struct WithNodeResources {
   WithNodeResources() { state.format_level = kNewestFormatLevel; }
   void AddDisk(const store::Disk& disk) {
     state.move_gates[&disk];
+    state.disk_health[&disk];
     state.space_ledgers.try_emplace(&disk, std::make_shared<SpaceLedger>());
   }
   NodeResources state;
@@ -88,6 +89,7 @@ class HostNode : private WithNodeResources, public HostEnv, public HostOwner {
   }
   void HostChanged(ShardHost&) override {}
   void ReplaceRows(ShardHost& host, std::unique_ptr<store::Staging> rows) override;
+  void HostDamaged(ShardHost&, const Error&) override {}
   void HostFailed(ShardHost&, const Error& error) override { failure = error; }
 
   void Handle(const RpcRequest& request, RpcReply reply);

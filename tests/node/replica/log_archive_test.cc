@@ -119,7 +119,7 @@ class LogArchiveFaultTest : public testing::Test, public HostLoop {
   HostCluster cluster_{2};
   HostNode& node_ = cluster_.node(2);  // has no replica, so its faults hit only the archive
   store::MemDisk& disk_ = *node_.disk;
-  ReplicaContext context_{node_, {HostCluster::kShard, ReplicaId{1}}, OpenReplica()};
+  ReplicaContext context_{node_, *node_.disk, {HostCluster::kShard, ReplicaId{1}}, OpenReplica()};
   LogArchive archive_{context_, *this, disk_,
                       [this] { reported_bytes_ = archive_.unwritten_bytes(); }};
 };

@@ -22,6 +22,7 @@ struct RecordingWorkerListener : WorkerListener {
   void OnSnapshotReceived(store::Disk&, ReplicaKey, std::shared_ptr<store::Staging>) override {
     ADD_FAILURE() << "no replica is open";
   }
+  void OnRepairPostponed(ReplicaKey) override { ADD_FAILURE() << "no replica is open"; }
   void OnReplicaFailed(store::Disk&, ReplicaKey, const Error& error) override {
     ADD_FAILURE() << error.ToString();
   }

@@ -313,8 +313,7 @@ void Liveness::SayWhereItStands(ShardId shard) {
 // A minute without progress is what operators have patience for; a test need not. It may have to
 // ask again: a leader whose disk takes nothing lets another lead only after a while.
 void Liveness::GiveUpMovesSoon() {
-  const Nanos stall =
-      node::kStallElectionTimeouts * cluster_.options().consensus.election_max.count();
+  const Nanos stall = node::StallTimeout(cluster_.options().consensus).count();
   const Nanos attempts = 10 + stall / kProbeAgain;
   for (Nanos attempt = 0; attempt < attempts; ++attempt, world_.RunFor(kProbeAgain)) {
     const auto answer = cluster_.Admin(AnyHealed(), "PATCH", "/v1/admin/settings", kSettings);

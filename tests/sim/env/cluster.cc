@@ -26,6 +26,7 @@ Machine& Cluster::Add(MachineId expected) {
   machine.disk_times = options_.disk_times;
   machine.hops = options_.hops;
   machine.log_goal_bytes = options_.log_goal_bytes;
+  machine.blob_files = options_.blob_files;
   machine.clock.drift_ppm = world_.Between(0, 2 * options_.max_drift_ppm) - options_.max_drift_ppm;
   machine.clock.wall_offset_ms =
       world_.Between(0, 2 * options_.max_wall_skew_ms) - options_.max_wall_skew_ms;

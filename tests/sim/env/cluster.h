@@ -33,6 +33,7 @@ struct ClusterOptions {
   std::int64_t max_wall_skew_ms = 0;
   Hops hops;
   std::uint64_t log_goal_bytes = std::uint64_t{256} << 20;
+  bool blob_files = false;  // as in SimDiskOptions
   std::uint64_t flush_bytes = std::uint64_t{4} << 20;
   std::uint64_t kept_log_bytes = node::NodeConfig{}.kept_log_bytes;
   std::uint64_t log_archive_bytes = node::NodeConfig{}.log_archive_bytes;

@@ -69,6 +69,13 @@ Machine::Machine(World& world, Network& network, MachineOptions options)
 
 Machine::~Machine() { Crash(); }
 
+void Machine::RunOnDisk(const std::shared_ptr<Life>& life, Nanos delay, const bool& hangs,
+                        Task task) {
+  if (!hangs) return world_.At(world_.now() + delay, EventKind::kDisk, life, 0, std::move(task));
+  world_.At(world_.now() + 500 * kMillis, EventKind::kDisk, life, 0,
+            [=, this, &hangs] { RunOnDisk(life, delay, hangs, task); });
+}
+
 DiskLife Machine::LifeOfDisks(std::shared_ptr<Life> life) {
   DiskLife options;
   options.now_ns = [this] { return world_.now(); };
@@ -98,14 +105,16 @@ DiskLife Machine::LifeOfDisks(std::shared_ptr<Life> life) {
   options.reads.run = [this, life, happens](Task task) {
     const DiskTimes& times = options_.disk_times;
     const Nanos delay = world_.Between(0, happens(times.slow) ? times.max_slow : times.max_read);
-    world_.At(world_.now() + delay, EventKind::kDisk, life, 0, std::move(task));
+    RunOnDisk(life, delay, times.reads_hang, std::move(task));
   };
-  options.background = [this, life = std::move(life)](Task task) {
+  if (options_.disk_times.measured) options.counts = std::make_shared<store::DiskCounts>();
+  options.background = [this, counts = options.counts, life = std::move(life)](Task task) {
     const DiskTimes& times = options_.disk_times;
     Nanos delay = world_.Between(times.min_sync, times.max_sync);
     if (times.slow_for_good || world_.random().Chance(times.slow))
       delay += world_.Between(0, times.max_slow);
-    world_.At(world_.now() + delay, EventKind::kDisk, life, 0, std::move(task));
+    if (counts && !times.syncs_hang) counts->syncs.Record(delay);
+    RunOnDisk(life, delay, times.syncs_hang, std::move(task));
   };
   return options;
 }
@@ -283,6 +292,7 @@ void Machine::ReplaceDisk(std::size_t disk) {
   options.path = "/n" + std::to_string(options_.id) + "/disk" + std::to_string(disk);
   options.incarnation = Incarnation{options_.id * 1000 + slot.replaced * 10 + disk};
   options.log_goal_bytes = options_.log_goal_bytes;
+  options.blob_files = options_.blob_files;
   if (options.storage == Storage::kFiles) options.seed = world_.random().Next();
   slot.disk = MakeSimDisk(std::move(options));
 }
@@ -330,6 +340,7 @@ void Machine::Retire() {
 
 void Machine::Heal() {
   options_.disk_times.slow = 0;
+  options_.disk_times.syncs_hang = options_.disk_times.reads_hang = false;
   if (paused()) Pause(0);
   for (Slot& slot : slots_) {
     slot.full = false;

@@ -25,6 +25,9 @@ struct DiskTimes {
   double read_miss = 0;        // chance that a read finds its row on disk only
   double read_failure = 0;     // chance that such a read fails
   Nanos max_read = 1 * kMillis;
+  bool syncs_hang = false;  // until Heal
+  bool reads_hang = false;  // likewise
+  bool measured = false;    // a disk in memory tells its node how long its jobs take
 };
 
 struct MachineOptions {
@@ -36,6 +39,7 @@ struct MachineOptions {
   Clock clock;
   Hops hops;
   std::uint64_t log_goal_bytes = std::uint64_t{256} << 20;
+  bool blob_files = false;  // as in SimDiskOptions
   Atlas* atlas = nullptr;     // is told of the members of shards
   bool mixed_leases = false;  // whether leases are on is drawn for each life
   double old_release = 0;     // chance that a life runs the release of config.format_level
@@ -153,6 +157,7 @@ class Machine {
     bool full = false;
   };
 
+  void RunOnDisk(const std::shared_ptr<Life>& life, Nanos delay, const bool& hangs, Task task);
   DiskLife LifeOfDisks(std::shared_ptr<Life> life);
   std::vector<store::Disk*> OpenDisks(const std::shared_ptr<Life>& life, node::NodeConfig& config);
   node::NodeConfig ConfigOfThisLife(const std::shared_ptr<Life>& life);

@@ -83,6 +83,7 @@ void Network::Send(MachineId to, Frame frame) {
   for (int i = 0; i < copies; ++i) {
     Nanos when = world_.now() + (local ? 5 * kMicros : Delay() + size * options_.nanos_per_kib);
     if (const auto slow = slow_.find({frame.from, to}); slow != slow_.end()) when += slow->second;
+    if (lossy_.contains({frame.from, to}) && world_.random().Chance(0.2)) when += 200 * kMillis;
     if (options_.ordered && !frame.bulk) {
       Nanos& last = last_[{frame.from, to}];
       when = last = std::max(last, when);
@@ -207,6 +208,7 @@ void Network::Release(std::uint64_t number) {
 void Network::HealAll() {
   cut_.clear();
   slow_.clear();
+  lossy_.clear();
   late_.clear();
   while (!postponed_.empty()) Release(postponed_.begin()->first);
   while (!clogged_.empty()) Unclog({clogged_.begin()->first});

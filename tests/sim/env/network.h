@@ -112,6 +112,8 @@ class Network {
   // Each frame on these links takes so much longer. Delays add up.
   void Slow(const Links& links, Nanos by);
   void Quicken(const Links& links, Nanos by);  // takes it back
+  // Packets are lost below a connection, which sends them again after its retransmission timeout.
+  void LosePackets(const Links& links) { lossy_.insert(links.begin(), links.end()); }
   // Requests on these links take up to so much longer than what is sent after them: they were
   // written to a connection that was given up since, whose bytes are still on their way.
   void MakeCallsLate(const Links& links, LateCalls late);
@@ -158,6 +160,7 @@ class Network {
   CoreChecker core_checker_;
   std::map<MachineId, Endpoint*> endpoints_;
   std::set<Link> cut_for_good_;
+  std::set<Link> lossy_;
   std::map<MachineId, NodeId> nodes_;
   std::map<Link, int> cut_;     // how many cuts lie on it
   std::map<Link, Nanos> slow_;  // by how much longer it takes

@@ -112,6 +112,7 @@ class Faults {
   std::map<std::uint64_t, Muted> muted_;
   std::uint64_t last_muted_ = 0;
   std::map<std::string, std::uint64_t> counts_;
+  std::map<MachineId, int> failed_reads_;  // more than a few would retire a disk
   Operator operator_;
 };
 

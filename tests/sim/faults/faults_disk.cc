@@ -58,6 +58,11 @@ bool Faults::InjectPassingDisk(const PlannedFault& fault, Random& random) {
       return true;
     case Fault::kRotSnapshot:
       machine.disk(index).DamageNextSnapshot();
+      // A read that fails once starts a repair too, and may do so beside any other fault.
+      if (machine.started() && ++failed_reads_[id] <= 3) {
+        const ShardId shard{static_cast<std::uint32_t>(random.Below(cluster_.options().shards))};
+        machine.disk(index).DamageRow(random.Chance(0.2) ? kPlacementShard : shard, "");
+      }
       return true;
     case Fault::kOldMap:
       return PutBackOldMap(id, fault.outage);

@@ -9,6 +9,7 @@
 #include "tests/sim/checkers/first_writes.h"
 #include "tests/sim/checkers/late_expiry.h"
 #include "tests/sim/checkers/liveness.h"
+#include "tests/sim/checkers/sick_node.h"
 #include "tests/sim/checkers/watch_resume.h"
 #include "tests/sim/env/cluster.h"
 #include "tests/sim/faults/faults.h"
@@ -331,6 +332,9 @@ SeedReport RunSeed(const RunOptions& options) {
   } else if (options.seed % kPeriod == 3) {
     problem = CheckExpiryAfterOutage(options.seed, static_cast<Outage>(turn % kOutages));
     ++report.compared["expiries during an outage"];
+  } else if (options.seed % kPeriod == 5 && !options.small) {
+    problem = CheckSickNode(DrawSickNodeCase(options.seed), options.trace);
+    ++report.compared["sick nodes"];
   } else if (options.seed % kPeriod == 7) {
     const auto before = static_cast<BeforeResume>(turn % kBeforeResumeKinds);
     problem = CheckCaughtUpResume(options.seed, before);

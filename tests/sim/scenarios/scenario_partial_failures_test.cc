@@ -1,11 +1,13 @@
-// Faults of the network that last. The service is judged against the same cluster with the sick
+// Faults that last. The service is judged against the same cluster with the sick
 // node switched off, through clients that can use only one node.
 #include <gmock/gmock.h>
 
 #include <algorithm>
 #include <tuple>
 
+#include "tests/sim/faults/lasting_fault.h"
 #include "tests/sim/scenarios/scenario_fixture.h"
+#include "tests/sim/workload/steady_load.h"
 
 namespace decree::sim {
 namespace {
@@ -145,6 +147,34 @@ TEST_F(LinkScenarioTest, RequestsAreRelayedWhileLeadersStayAtACutLink) {
   ExpectAllIsWell();
 }
 
+TEST_F(LinkScenarioTest, AStopIsRefusedBeforeTheAlarmIsRaised) {
+  Form(3, {.shards = 2});
+  BlockConnectionsTo(3);
+  world_.RunFor(5 * kSeconds);
+  ASSERT_THAT(Alarms(1), IsEmpty());
+  EXPECT_FALSE(MayStop(2));
+}
+
+TEST_F(LinkScenarioTest, AStopIsApprovedRightAfterAnotherNodesRestart) {
+  Form(3, {.shards = 2});
+  cluster_->node(3).Crash();
+  world_.RunFor(10 * kSeconds);
+  cluster_->BootAll();
+  world_.RunFor(600 * kMillis);
+  EXPECT_TRUE(MayStop(2));
+}
+
+TEST_F(LinkScenarioTest, AJoinerWhoseNameResolvesLateGetsItsShare) {
+  Form(3, {.shards = 8});
+  BlockConnectionsTo(4);
+  cluster_->Add();
+  world_.RunFor(kGraceTime);
+  HealNetwork();
+  const auto leads = [&] { return Ask(1, "/v1/admin/nodes").at("nodes").at(3).at("leaders") != 0; };
+  EXPECT_TRUE(WaitUntil(leads, 6 * kGraceTime));
+  ExpectService({4});
+}
+
 TEST_F(LinkScenarioTest, AJoinerThatCannotBeCalledBlocksNoDrain) {
   Form(4, {.shards = 8});
   world_.RunFor(kGraceTime);
@@ -176,6 +206,105 @@ TEST_F(LinkScenarioTest, AVoterThatReachesOnlyItsLeaderBlocksNoRepair) {
   ASSERT_TRUE(ReplicaOn(2, 0) && ReplicaOn(3, 0));
   cluster_->node(3).Crash();
   EXPECT_TRUE(WaitUntil([&] { return !ReplicaOn(3, 0); }, 3 * kGraceTime));
+}
+
+TEST_F(LinkScenarioTest, TheReplicasOfAUselessNodeAreRebuiltElsewhere) {
+  Form(5, {.shards = 1});
+  Patch(R"({"dead_node_delay_s":1})");
+  for (const auto& [sickness, sick] :
+       {std::pair(Sickness::kWrongAddress, 2U), std::pair(Sickness::kHangingSyncs, 3U)}) {
+    ASSERT_TRUE(ReplicaOn(sick, 0));
+    LastingFault(*cluster_, sickness, sick, 1).Inject();
+    ExpectService({1});
+    EXPECT_TRUE(WaitUntil([&, at = sick] { return !ReplicaOn(at, 0); }, 3 * kGraceTime)) << sick;
+    world_.RunFor(kGraceTime);
+  }
+}
+
+TEST_F(LinkScenarioTest, ATransferToAPeerThatDoesNotVotePausesNoWrite) {
+  Form(3, {.shards = 1});
+  const MachineId leader = AwaitLeader(0);
+  const MachineId sick = OthersThan(leader).back();
+  cluster_->node(sick).disk_times().syncs_hang = true;
+  ExpectService({leader});
+  const Nanos asked = world_.now();
+  std::string answer;
+  const std::string body = R"({"to":)" + std::to_string(sick) + "}";
+  cluster_->StartAdmin(leader, {"POST", "/v1/admin/shards/0:transfer-leader", body},
+                       [&](const AdminResponse& response) { answer = response.body; });
+  while (answer.empty()) EXPECT_LT(ExpectService({leader}), 20 * kMillis);
+  EXPECT_GE(world_.now() - asked, kSeconds) << answer;
+}
+
+TEST_F(LinkScenarioTest, CleanRestartsDoNotMakeANodeUnsteady) {
+  Form(3, {.shards = 1});
+  for (const bool clean : {true, true, true, false, false}) {
+    EXPECT_THAT(Alarms(1), IsEmpty());
+    clean ? cluster_->node(3).StopCleanly(kSeconds) : cluster_->node(3).Crash();
+    world_.RunFor(4 * kSeconds);
+    cluster_->BootAll();
+    world_.RunFor(4 * kSeconds);
+  }
+  EXPECT_THAT(Alarms(1), ElementsAre("node_unsteady 3"));
+}
+
+// Node 3 leads nothing, and holds the read leases of all shards.
+class SickHolderTest : public ScenarioTest {
+ protected:
+  SickHolderTest() {
+    ClusterOptions options{.shards = 16, .zones = "aab"};
+    options.memory.row_cache_bytes = 0;
+    Form(3, options);
+    Patch(R"({"leader_zones":["a"]})");
+    world_.RunFor(15 * kSeconds);
+    readers_ = std::make_unique<SteadyLoad>(*cluster_, 1'000 * kSeconds);
+    readers_->Fill(1, 1);
+    readers_->Start();
+    world_.RunFor(3 * kSeconds);
+    EXPECT_GE(LeasesOfNode3(), 12);
+  }
+  std::ptrdiff_t LeasesOfNode3() {
+    return std::ranges::count_if(readers_->keys(), [&](const std::string& key) {
+      return cluster_->node(3).core().reader().Get(key, Consistency::kLinearizable).has_value();
+    });
+  }
+  void ExpectAtMostTwoLeasesOfWaiting(Sickness sickness) {
+    LastingFault(*cluster_, sickness, 3, 1).Inject();
+    Nanos waited = 0;
+    for (const std::string& key : readers_->keys()) {
+      const Nanos began = world_.now();
+      EXPECT_EQ(cluster_->Put(1, key, "v").code, Errc::kOk);
+      waited += world_.now() - began;
+      world_.RunFor(300 * kMillis);
+    }
+    EXPECT_LE(waited, 2 * cluster_->options().consensus.lease.count());
+  }
+
+  std::unique_ptr<SteadyLoad> readers_;
+};
+
+TEST_F(SickHolderTest, AHangingDiskDelaysWritesOnce) {
+  ExpectAtMostTwoLeasesOfWaiting(Sickness::kHangingSyncs);
+}
+
+TEST_F(SickHolderTest, AFullDiskDelaysWritesOnce) {
+  ExpectAtMostTwoLeasesOfWaiting(Sickness::kFullDisk);
+}
+
+TEST_F(SickHolderTest, AHolderWhoseReadsHangForwardsThem) {
+  cluster_->node(3).disk_times().read_miss = 1;
+  LastingFault(*cluster_, Sickness::kHangingReads, 3, 1).Inject();
+  world_.RunFor(3 * kSeconds);
+  const ServiceLevel level = readers_->Measure({3}, 2 * kSeconds);
+  EXPECT_THAT(level.failures, IsEmpty());
+  EXPECT_LT(std::ranges::max(level.gets), 20 * kMillis);
+}
+
+TEST_F(SickHolderTest, ANodeInMaintenanceHoldsNoLease) {
+  const auto answer =
+      cluster_->Admin(1, "POST", "/v1/admin/nodes/3:drain", R"({"for_s":600})").value();
+  world_.RunFor(2 * kSeconds);
+  EXPECT_EQ(LeasesOfNode3(), 0) << answer.body;
 }
 
 }  // namespace

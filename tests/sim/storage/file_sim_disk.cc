@@ -184,6 +184,10 @@ class WatchedEngine : public store::Engine {
       });
     });
   }
+  void SetDamageListener(DamageListener listener) override {
+    engine_->SetDamageListener(std::move(listener));
+  }
+  void Verify(Done done) override { engine_->Verify(std::move(done)); }
   void Checkpoint(SnapshotDone done) override { engine_->Checkpoint(std::move(done)); }
   void RunInBackground(std::function<void()> job) override {
     engine_->RunInBackground(std::move(job));
@@ -247,6 +251,7 @@ class WatchedDisk : public store::Disk {
         watch_{stalled_, std::move(life.flush_end), std::move(life.reads)},
         opens_(std::move(life.opens)) {}
 
+  void AllowBlobFiles() { blob_files_ = true; }
   void SetBusy(bool busy) { busy_ = busy; }
   void SetStalled(bool stalled) { *stalled_ = stalled; }
   void SetPressure(store::SpacePressure pressure) { pressure_ = pressure; }
@@ -254,6 +259,9 @@ class WatchedDisk : public store::Disk {
   Incarnation incarnation() const override { return disk_->incarnation(); }
   FormatLevel format_level() const override { return disk_->format_level(); }
   Status RaiseFormatLevel(FormatLevel level) override { return disk_->RaiseFormatLevel(level); }
+  void UseFormatLevel(FormatLevel level) override {
+    if (blob_files_) disk_->UseFormatLevel(level);
+  }
   const std::string& path() const override { return disk_->path(); }
   store::Log& log() override { return log_; }
   store::DiskSpace space() const override {
@@ -307,6 +315,7 @@ class WatchedDisk : public store::Disk {
   const std::shared_ptr<bool> stalled_ = std::make_shared<bool>(false);
   const EngineWatch watch_;
   const std::function<void()> opens_;
+  bool blob_files_ = false;
   bool busy_ = false;
   store::SpacePressure pressure_ = store::SpacePressure::kNone;
 };
@@ -331,6 +340,7 @@ class FileSimDisk : public SimDisk {
     }
     disk_ = std::make_unique<WatchedDisk>(*std::move(opened), doubts_, std::move(life));
     disk_->SetPressure(pressure_);
+    if (options_.blob_files) disk_->AllowBlobFiles();
     return disk_.get();
   }
   void LosePower(Random* /*dice*/) override { survivor_ = fs_->AfterPowerLoss(); }
@@ -365,6 +375,18 @@ class FileSimDisk : public SimDisk {
     if (fs_->Rot(".sst", SimFs::Where::kAnywhere).empty()) return false;
     works_ = false;
     return true;
+  }
+  bool DamageFiles(ShardId shard, std::string_view suffix, FileDamage damage) override {
+    bool any = false;
+    const std::string rows = options_.path + "/rows";
+    for (const std::string& replica : List(rows)) {
+      if (!replica.starts_with(rows + "/" + ToString(shard) + "-")) continue;
+      for (const std::string& file : List(replica)) {
+        if (file.ends_with(suffix) && DamageFile(file, damage)) any = true;
+      }
+      fs_->SyncDirectory(replica);
+    }
+    return any;
   }
   void DamageNextSnapshot() override { fs_->DamageNextRead("/staging/frozen-"); }
   void SetFull(bool full) override { fs_->SetFull(full); }
@@ -416,6 +438,25 @@ class FileSimDisk : public SimDisk {
   }
 
  private:
+  std::vector<std::string> List(const std::string& directory) const {
+    std::vector<std::string> paths;
+    fs_->List(directory, &paths);
+    for (std::string& path : paths) path.insert(0, directory + "/");
+    return paths;
+  }
+  bool DamageFile(const std::string& path, FileDamage damage) {
+    if (damage == FileDamage::kMissing) return fs_->RemoveFile(path) == 0;
+    FsNodePtr file;
+    std::uint64_t size = 0;
+    std::string byte;
+    if (fs_->Open(path, SimFs::Missing::kFail, &file) != 0 || fs_->Size(*file, &size) != 0 ||
+        fs_->Read(*file, size / 3, 1, &byte) != 0 || byte.empty())
+      return false;
+    byte[0] ^= 1;
+    damage == FileDamage::kShort ? fs_->Resize(*file, size / 3)
+                                  : fs_->Write(*file, size / 3, byte);
+    return fs_->Sync(*file) == 0;
+  }
   std::string Parent() const { return options_.path.substr(0, options_.path.rfind('/')); }
   RocksDiskOptions Rocks(std::function<void(Task)> later, std::function<std::int64_t()> now_ns) {
     RocksDiskOptions rocks;

@@ -33,6 +33,7 @@ class MemSimDisk : public SimDisk {
     reborn.on_direct_metadata_write = std::move(life.on_direct_metadata_write);
     reborn.on_durable = std::move(life.on_durable);
     reborn.reads = std::move(life.reads);
+    reborn.counts = std::move(life.counts);
     disk_ = disk_->Crash(std::move(reborn));
     disk_->SetPressure(pressure_);
     if (const Status usable = disk_->Usable(); !usable) return usable.error();
@@ -54,6 +55,9 @@ class MemSimDisk : public SimDisk {
   void FailLogForSpace() override { disk_->FailLogForSpace(); }
   void DamageLog() override { disk_->DamageLog(); }
   bool DamageRows(Random& random) override { return disk_->DamageRows(random); }
+  bool DamageRow(ShardId shard, const std::string& row) override {
+    return disk_->DamageRow(shard, row);
+  }
   void DamageNextSnapshot() override { disk_->DamageNextSnapshot(); }
   void SetFull(bool full) override { disk_->SetFull(full); }
   void SetPressure(store::SpacePressure pressure) override {

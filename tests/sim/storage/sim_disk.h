@@ -23,6 +23,8 @@ struct SimDiskOptions {
   Incarnation incarnation{1};  // kFiles draws its own
   std::uint64_t seed = 1;      // kFiles: of everything that is left to chance
   std::uint64_t log_goal_bytes = std::uint64_t{256} << 20;
+  // kFiles. Only for a few large values, because collecting their garbage needs RocksDB's threads.
+  bool blob_files = false;
 };
 
 // What the machine's life gives its disks. Nothing of it is used after Close.
@@ -35,7 +37,10 @@ struct DiskLife {
   // Sees each log record when it is durable, before its append reports.
   std::function<void(ReplicaKey, const consensus::Persist&)> on_durable;
   store::ReadFaults reads;
+  std::shared_ptr<store::DiskCounts> counts;  // kMemory; may be null
 };
+
+enum class FileDamage : std::uint8_t { kFlippedBit, kShort, kMissing };
 
 // A disk as it was.
 class DiskBackup {
@@ -68,6 +73,12 @@ class SimDisk {
   virtual void DamageLog() = 0;
   virtual bool DamageRows(Random& random) = 0;  // false: there are none yet
   virtual void DamageNextSnapshot() = 0;
+  // Only on a disk in memory.
+  virtual bool DamageRow(ShardId /*shard*/, const std::string& /*row*/) { return false; }
+  // Harms each such file of the shard. False: there is none, as on a disk in memory.
+  virtual bool DamageFiles(ShardId /*shard*/, std::string_view /*suffix*/, FileDamage /*damage*/) {
+    return false;
+  }
   virtual void SetFull(bool full) = 0;  // the reserve is used up too: nothing can grow
   // Only reported, as while the reserve lasts. It survives restarts.
   virtual void SetPressure(store::SpacePressure pressure) = 0;

@@ -39,7 +39,7 @@ class PlacementDesk : public PlacementPort {
   Result<NodeReport> DecodeReport(const RpcRequest& request, FormatLevel* used);
   void OnReport(NodeReport report, FormatLevel used);
   std::vector<NodeId> Suspects() const;  // that should be up, but are silent or unreachable
-  bool HasSlowDisk(NodeId node) const { return leading_ && leader_.HasSlowDisk(node); }
+  bool IsUnhealthy(NodeId node) const { return leading_ && leader_.IsUnhealthy(node); }
   std::string EncodeShortage(const rebalance::PlacementState& state) const;  // empty: no full disk
   // None if this node does not lead the placement group.
   std::optional<NodeFigures::Placement> Figures();
@@ -68,14 +68,18 @@ class PlacementDesk : public PlacementPort {
   bool IsStale(ShardId shard, const ReplicaPlace& place) override {
     return restores_.IsStale(place.node, {shard, place.replica});
   }
-  bool IsCutOff(ShardId shard, NodeId node) override {
-    return leader_.Unreachable(node) && leader_.LeaderOf(shard) != node;
+  bool IsCutOff(ShardId shard, const ReplicaPlace& place) override {
+    return (leader_.Unreachable(place.node) ||
+            leader_.monitor().IsStalled(place.node, place.disk)) &&
+           leader_.LeaderOf(shard) != place.node;
   }
   bool IsStuck(ShardId shard, const ReplicaPlace& place) override {
     const ReplicaReport* report = leader_.monitor().ReportOf(shard, place);
     // A move's target is no member yet. It has the move's stall timeout.
     const rebalance::ShardRecord* record = state()->Shard(shard);
-    return report && report->stuck() && record &&
+    const rebalance::DamagedReplica* damage = leader_.monitor().DamageOf(shard, place);
+    const bool stuck = (report && report->stuck()) || (damage && damage->stuck_on != Errc::kOk);
+    return stuck && record &&
            std::ranges::count(record->entry.replicas, place.replica, &ReplicaPlace::replica) > 0;
   }
   std::optional<std::uint64_t> DiskBytes(ShardId shard) override {

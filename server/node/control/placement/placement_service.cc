@@ -182,8 +182,9 @@ void PlacementService::AcceptReport(NodeReport report, FormatLevel used, const R
   const rebalance::NodeRecord* known = state->Node(reporter);
   answer.removed = known && known->state == rebalance::NodeState::kRemoved;
   answer.move_rate_bytes_per_s = state->settings().move_rate_bytes_per_s;
-  *answer.follower_reads =
-      used >= kFormatLevel5 && state->settings().follower_reads && !desk_.HasSlowDisk(reporter);
+  *answer.follower_reads = used >= kFormatLevel5 && state->settings().follower_reads &&
+                           !desk_.IsUnhealthy(reporter) &&
+                           !(known && known->maintained(desk_.Time()));
   RpcResponse response = Success(Encode(answer), node_->node());
   response.detail = desk_.EncodeShortage(*state);
   reply(std::move(response));

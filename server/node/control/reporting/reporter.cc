@@ -20,6 +20,11 @@ std::vector<LimitUsage> HighestUsage(const std::vector<ReplicaReport>& replicas)
   return highest;
 }
 
+bool HasRequests(const ReplicaReport& replica) {
+  return replica.key.shard != kPlacementShard &&
+         (replica.ops_per_s > 0 || (replica.vitals && replica.vitals->writes_per_s > 0));
+}
+
 }  // namespace
 
 struct Reporter::Collection {
@@ -71,19 +76,23 @@ void Reporter::Collect(Instant due) {
     auto replicas = std::make_shared<ReplicaSurvey::Changes>(
         surveys_.at(&worker).Take(worker, node_->local_shards));
     auto times = std::make_shared<HostTimes>(worker.TakeTimes());
-    node_->control_executor().Post([this, collection, replicas, times] {
-      MergeReplicas(replicas_, replicas->changed, replicas->removed);
-      collection->times.Merge(*times);
-      if (--collection->missing > 0) return;
-      collection->report.replicas = replicas_;
-      collection->report.limits = HighestUsage(replicas_);
-      times_.Merge(collection->times);
-      figures_ = Sum(collection->report);
-      collection->report.latencies = MeasureLatencies();
-      collection->report.vitals = MeasureVitals(*collection);
-      collection->report.unreachable = peers_.Unreachable();
-      collection->submit(std::move(collection->report));
-    });
+    node_->control_executor().Post(
+        [this, collection, replicas, times, damaged = worker.repairs().Describe()] {
+          std::ranges::copy(damaged, std::back_inserter(collection->report.health.damaged));
+          MergeReplicas(replicas_, replicas->changed, replicas->removed);
+          collection->times.Merge(*times);
+          if (times->forwarded > 0 || std::ranges::any_of(replicas->changed, HasRequests))
+            peers_.OnRequests();
+          if (--collection->missing > 0) return;
+          collection->report.replicas = replicas_;
+          collection->report.limits = HighestUsage(replicas_);
+          times_.Merge(collection->times);
+          figures_ = Sum(collection->report);
+          collection->report.latencies = MeasureLatencies();
+          collection->report.vitals = MeasureVitals(*collection);
+          AddHealth(*collection);
+          collection->submit(std::move(collection->report));
+        });
   });
 }
 
@@ -115,7 +124,7 @@ NodeFigures Reporter::Sum(const NodeReport& report) const {
 
 NodeLatencies Reporter::MeasureLatencies() {
   NodeLatencies latencies;
-  for (const auto& [peer, round_trip] : clocks_.RoundTrips()) {
+  for (const auto& [peer, round_trip] : peers_.LowestRoundTrips()) {
     latencies.peers.push_back({peer, static_cast<std::uint64_t>(round_trip / 1us)});
   }
   for (std::size_t i = 0; i < figures_.disks.size(); ++i) {
@@ -143,6 +152,36 @@ rebalance::NodeVitals Reporter::MeasureVitals(const Collection& collection) {
       node_->disks[i]->OnWorkerLoad(std::ranges::max(vitals.busy_percents) / 100.0);
   }
   return vitals;
+}
+
+void Reporter::AddHealth(Collection& collection) {
+  using rebalance::LatencyKind;
+  rebalance::HealthReport& health = collection.report.health;
+  std::ranges::sort(health.damaged, {}, &rebalance::DamagedReplica::key);
+  health.unreachable = peers_.Unreachable();
+  health.late = peers_.Late();
+  health.disk_reads_per_s = vitals_.disk_reads_per_s();
+  const Instant now = node_->control_executor().Now();
+  for (const store::Disk* disk : node_->disks) {
+    const DiskHealth& pending = node_->disk_health.at(disk);
+    const Duration timeout = StallTimeout(node_->config.consensus);
+    const Duration sync = pending.syncs.StalledFor(now);
+    const Duration stall = sync >= timeout ? sync : pending.reads.StalledFor(now);
+    if (stall < timeout || catalogs_.Failed(*disk)) continue;
+    health.stalled_disks.push_back({disk->incarnation(),
+                                    sync >= timeout ? LatencyKind::kSync : LatencyKind::kRead,
+                                    static_cast<std::uint64_t>(stall / 1ms)});
+  }
+}
+
+void Reporter::AnnounceStop() {
+  constexpr std::uint64_t kTimeoutMs = 100;
+  if (!encoder_ || node_->format_level < kFormatLevel6) return;
+  ReportChanges last = encoder_->Whole();
+  last.report.health.stopping = announces_ = true;
+  link_.Call({Method::kReportChanges, kPlacementShard, kTimeoutMs,
+              Encode(ToLevel3(last, node_->format_level))},
+             Repeat::kNotDone, [this](const RpcResponse&) { announces_ = false; });
 }
 
 void Reporter::Submit(NodeReport&& report) {

@@ -13,7 +13,6 @@
 #include <vector>
 
 #include "kv/base/scope.h"
-#include "server/node/clock/clock_monitor.h"
 #include "server/node/common/node_figures.h"
 #include "server/node/common/node_rpc.h"
 #include "server/node/control/placement/placement_link.h"
@@ -34,20 +33,22 @@ class Reporter {
   using OnDuplicate = std::function<void(const std::string& reason)>;
 
   Reporter(ControlContext& node, Catalogs& catalogs, MapCache& maps, TokenKeeper& tokens,
-           RestoreGuard& restores, const ClockMonitor& clocks, const PeerMonitor& peers,
-           PlacementLink& link, OnDuplicate on_duplicate)
+           RestoreGuard& restores, PeerMonitor& peers, PlacementLink& link,
+           OnDuplicate on_duplicate)
       : node_(&node),
         catalogs_(catalogs),
         maps_(maps),
         tokens_(tokens),
         restores_(restores),
-        clocks_(clocks),
         peers_(peers),
         link_(link),
         on_duplicate_(std::move(on_duplicate)),
         old_clients_(node, catalogs) {}
   void Start();
   void Stop() { scope_.Cancel(); }
+  // Tells the placement leader that the silence which follows is no fault.
+  void AnnounceStop();
+  bool announces() const { return announces_; }
   OldClientRecord& old_clients() { return old_clients_; }
   const NodeFigures& figures() const { return figures_; }
 
@@ -64,14 +65,14 @@ class Reporter {
   NodeFigures Sum(const NodeReport& report) const;
   NodeLatencies MeasureLatencies();  // after figures_ were set
   rebalance::NodeVitals MeasureVitals(const Collection& collection);  // likewise
+  void AddHealth(Collection& collection);                             // after MeasureVitals
 
   ControlContext* node_;
   const Catalogs& catalogs_;
   MapCache& maps_;
   TokenKeeper& tokens_;
   RestoreGuard& restores_;
-  const ClockMonitor& clocks_;
-  const PeerMonitor& peers_;
+  PeerMonitor& peers_;
   PlacementLink& link_;
   const OnDuplicate on_duplicate_;
   OldClientRecord old_clients_;
@@ -89,6 +90,7 @@ class Reporter {
   unsigned unanswered_ = 0;  // reports in a row
   bool heard_ = false;  // a placement leader has answered, and knew this node for a member
   bool removed_ = false;
+  bool announces_ = false;
 };
 
 }  // namespace decree::node

@@ -6,23 +6,26 @@
 
 namespace decree::node {
 
-std::optional<Duration> VitalsMeter::Latency::Observe(std::uint64_t count, Duration total,
-                                                      Instant now) {
+std::optional<VitalsMeter::Latency::Mean> VitalsMeter::Latency::Observe(std::uint64_t count,
+                                                                        Duration total,
+                                                                        Instant now) {
   constexpr std::size_t kMinMeans = 3;
   constexpr std::size_t kMaxMeans = 9;
   constexpr Duration kMaxAge = 20s;
-  if (count > count_)
-    means_.emplace_back(now, (total - total_) / static_cast<std::int64_t>(count - count_));
+  const Duration elapsed = std::max<Duration>(now - std::exchange(observed_at_, now), 1ms);
+  if (count > count_) {
+    const auto added = static_cast<std::int64_t>(count - count_);
+    means_.push_back({now, std::max((total - total_) / added, Duration::zero()),
+                      static_cast<std::uint64_t>(added * 1s / elapsed)});
+  }
   count_ = count;
   total_ = total;
-  while (!means_.empty() && (means_.size() > kMaxMeans || now - means_.front().first > kMaxAge))
+  while (!means_.empty() && (means_.size() > kMaxMeans || now - means_.front().at > kMaxAge))
     means_.pop_front();
   if (means_.size() < kMinMeans) return std::nullopt;
-  std::vector<Duration> sorted;
-  sorted.reserve(means_.size());
-  for (const auto& [at, mean] : means_) sorted.push_back(mean);
-  std::ranges::sort(sorted);
-  return std::max(sorted[(sorted.size() - 1) / 2], Duration::zero());
+  std::vector<Mean> sorted(means_.begin(), means_.end());
+  std::ranges::sort(sorted, {}, &Mean::latency);
+  return sorted[(sorted.size() - 1) / 2];
 }
 
 rebalance::NodeVitals VitalsMeter::Measure(const NodeFigures& figures,
@@ -30,12 +33,15 @@ rebalance::NodeVitals VitalsMeter::Measure(const NodeFigures& figures,
   using rebalance::LatencyKind;
   DECREE_CHECK(workers_.empty() || workers_.size() == workers.size());
   rebalance::NodeVitals vitals;
+  disk_reads_per_s_ = 0;
   const auto observe = [&](LatencyKind kind, std::size_t disk, std::uint64_t count,
                            Duration total) {
-    const std::optional<Duration> latency = latencies_[{kind, disk}].Observe(count, total, now);
-    if (!latency) return;
-    std::uint64_t& worst = vitals.latencies_us[kind];
-    worst = std::max(worst, static_cast<std::uint64_t>(*latency / 1us));
+    const auto mean = latencies_[{kind, disk}].Observe(count, total, now);
+    if (!mean) return;
+    const auto us = static_cast<std::uint64_t>(mean->latency / 1us);
+    if (us < vitals.latencies_us[kind]) return;
+    vitals.latencies_us[kind] = us;
+    if (kind == LatencyKind::kRead) disk_reads_per_s_ = mean->per_s;
   };
   for (std::size_t i = 0; i < figures.disks.size(); ++i) {
     if (figures.disks[i].failed) continue;

@@ -15,6 +15,7 @@
 #include "server/node/clock/cluster_clock.h"
 #include "server/node/common/node_figures.h"
 #include "server/node/common/node_resources.h"
+#include "server/node/common/peer_health.h"
 #include "server/node/common/slow_log.h"
 #include "server/node/common/transport.h"
 #include "server/node/replica/context/flush_scheduler.h"
@@ -52,6 +53,7 @@ class HostEnv {
   std::shared_ptr<SpaceLedger> space_ledger(const store::Disk& disk) {
     return state_.space_ledgers.at(&disk);
   }
+  DiskHealth& disk_health(const store::Disk& disk) { return state_.disk_health.at(&disk); }
   LocalShard* local_shard(ShardId shard) { return state_.local_shards.Find(shard); }  // or null
   bool follower_reads() const {
     return state_.follower_reads && config().consensus.leases && format_level() >= kFormatLevel5;
@@ -65,6 +67,13 @@ class HostEnv {
   Executor& executor() const { return executor_; }  // any thread
   const ClusterClock& cluster_clock() const { return cluster_clock_; }
   void SetClusterClock(ClusterClock clock) { cluster_clock_ = std::move(clock); }
+  // A peer that the node's map does not list yet has a record of this worker's own.
+  PeerHealth& peer(NodeId node) {
+    std::shared_ptr<PeerHealth>& record = peers_[node];
+    if (!record) record = std::make_shared<PeerHealth>();
+    return *record;
+  }
+  void SetPeers(PeerHealthTable peers) { peers_ = std::move(peers); }
   PurgeBudget& purge_budget() { return purge_budget_; }
   FlushScheduler& flush_scheduler() { return flush_scheduler_; }
   HostTimes& times() { return times_; }
@@ -74,6 +83,7 @@ class HostEnv {
   NodeResources& state_;
   Executor& executor_;
   ClusterClock cluster_clock_;
+  PeerHealthTable peers_;
   PurgeBudget purge_budget_{*state_.clients};
   FlushScheduler flush_scheduler_;
   HostTimes times_;

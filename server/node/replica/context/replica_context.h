@@ -17,8 +17,9 @@ namespace decree::node {
 
 class ReplicaContext {
  public:
-  ReplicaContext(HostEnv& env, ReplicaKey key, const consensus::Replica& replica)
-      : env_(env), key_(key), replica_(replica) {}
+  ReplicaContext(HostEnv& env, const store::Disk& disk, ReplicaKey key,
+                 const consensus::Replica& replica)
+      : env_(env), disk_health_(env.disk_health(disk)), key_(key), replica_(replica) {}
   ReplicaContext(const ReplicaContext&) = delete;
   ReplicaContext& operator=(const ReplicaContext&) = delete;
 
@@ -34,6 +35,12 @@ class ReplicaContext {
   // HostLoop::Fail closes the host before it returns.
   bool closed() const { return closed_; }
   Instant Now() const { return env_.executor().Now(); }
+  DiskHealth& disk_health() const { return disk_health_; }
+  bool ReadsHang() const {
+    return disk_health_.reads.StalledFor(Now()) >= StallTimeout(config().consensus);
+  }
+  bool awaits_read() const { return reading_.use_count() > 1; }
+  bool follows() const { return replica_.leader() && replica_.leader()->id != key_.replica; }
 
   RpcResponse AnswerFrame() const;  // a success without a body
   RpcResponse Refusal() const;      // the response of a replica that does not lead
@@ -69,6 +76,13 @@ class ReplicaContext {
     };
   }
 
+  // Like OnWorker, for a read from disk that begins now. It is pending while the result exists.
+  template <class Step>
+  auto AfterRead(Step step) const {
+    return OnWorker([ticket = disk_health_.reads.Begin(), reading = reading_,
+                     step = std::move(step)](auto... given) mutable { step(std::move(given)...); });
+  }
+
   // Runs a guarded `step` after the worker has sent its messages and before it serves its sockets,
   // so that a pass that the step asks for comes after those. A plain post would run before both.
   template <class Step>
@@ -78,6 +92,8 @@ class ReplicaContext {
 
  private:
   HostEnv& env_;
+  DiskHealth& disk_health_;
+  const std::shared_ptr<const void> reading_ = std::make_shared<char>();  // each read holds it
   const ReplicaKey key_;
   const consensus::Replica& replica_;
   Scope scope_;
@@ -100,7 +116,7 @@ class HostLoop {
   virtual RpcResponse Redirect() = 0;
   // True while an election is about to end. Requests then wait instead of being redirected.
   virtual bool AwaitsLeader() const = 0;
-  // Closes the host permanently after a storage error (P8).
+  // Closes the host after a storage error. Damaged rows are repaired; other errors fail the disk.
   virtual void Fail(const Error& error) = 0;
 
  protected:

@@ -152,6 +152,19 @@ MemberChange::Progress MemberChange::StepTransfer(consensus::Replica& replica, I
     if (!config.IsVoter(request_.member.id) || request_.member.id == replica.self()) {
       return Finish(replica, Errc::kImpossible, "the target is not another voter of the shard");
     }
+    // A transfer stops the writes, so the target first has to show that it answers and votes.
+    if (!target_needs_) {
+      target_needs_ = replica.chosen();
+      replica.Wake(now);
+      return Progress::kMoved;
+    }
+    const std::optional<Instant> heard = replica.HeardAt(request_.member.id);
+    if (!heard || now - *heard > election_wait_ ||
+        replica.VotedBy(request_.member.id) < *target_needs_) {
+      if (now < deadline_) return Progress::kWaiting;
+      return Finish(replica, Errc::kUnavailable, kNotTakenOver, PauseUntil(now));
+    }
+    deadline_ = now + Patience(request_);
     replica.TransferLeadership(now, request_.member.id);
     transfer_asked_ = true;
     return Progress::kMoved;

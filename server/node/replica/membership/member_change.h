@@ -59,6 +59,7 @@ class MemberChange {
   bool transactions_open_ = false;
   bool waits_for_transactions_ = false;
   bool transfer_asked_ = false;
+  std::optional<Slot> target_needs_;  // before a transfer may stop the writes
   Slot last_chosen_;  // while this replica led
   bool stepped_down_ = false;
   std::optional<Instant> first_wait_;  // of a write, during the transfer

@@ -172,13 +172,16 @@ std::function<void(ReadExecutor::Body)> ReadExecutor::Defer(RpcReply&& reply) {
     reply(context_.Busy("too many reads are waiting for this shard's disk; retry later"));
     return nullptr;
   }
+  if (context_.follows() && context_.ReadsHang()) {
+    Answer(Error(Errc::kUnavailable, "reads from this replica's disk hang"), reply);
+    return nullptr;
+  }
   SOMETIMES(read_in_background);
   const Instant now = context_.Now();
   const std::uint64_t id = ++last_id_;
   pending_.emplace_hint(pending_.end(), id,
                         Pending{std::move(reply), now, kv_->facts().split.range.depth});
-  watchdog_.OnStarted(now);
-  return context_.OnWorker([this, id](Body body) { Finish(id, std::move(body)); });
+  return context_.AfterRead([this, id](Body body) { Finish(id, std::move(body)); });
 }
 
 void ReadExecutor::Finish(std::uint64_t id, Body body) {
@@ -186,7 +189,6 @@ void ReadExecutor::Finish(std::uint64_t id, Body body) {
   DECREE_CHECK(!entry.empty());
   const Pending& read = entry.mapped();
   const Instant now = context_.Now();
-  watchdog_.OnFinished(now);
   context_.env().slow_log().NoteRead(context_.key().shard, {read.started, read.started, now});
   // After a split, the rows may have been removed meanwhile.
   if (read.depth != kv_->facts().split.range.depth) return read.reply(context_.SplitRefusal());

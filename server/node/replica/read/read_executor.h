@@ -13,7 +13,6 @@
 #include "kv/engine/row_buffer.h"
 #include "kv/state/kv_reads.h"
 #include "kv/state/state_machine.h"
-#include "server/node/replica/context/read_watchdog.h"
 #include "server/node/replica/context/replica_context.h"
 #include "server/node/replica/context/tombstone_tracker.h"
 
@@ -39,8 +38,8 @@ class ReadExecutor {
  public:
   // `kv` is null in the placement group, where nothing may be executed.
   ReadExecutor(const ReplicaContext& context, store::RowBuffer& engine, const store::KvMachine* kv,
-               TombstoneTracker& tombstones, ReadWatchdog& watchdog)
-      : context_(context), engine_(engine), tombstones_(tombstones), kv_(kv), watchdog_(watchdog) {}
+               TombstoneTracker& tombstones)
+      : context_(context), engine_(engine), tombstones_(tombstones), kv_(kv) {}
   ReadExecutor(const ReadExecutor&) = delete;
   ReadExecutor& operator=(const ReadExecutor&) = delete;
 
@@ -75,7 +74,6 @@ class ReadExecutor {
   store::RowBuffer& engine_;
   TombstoneTracker& tombstones_;
   const store::KvMachine* const kv_;
-  ReadWatchdog& watchdog_;
 
   std::map<std::uint64_t, Pending> pending_;
   std::uint64_t last_id_ = 0;

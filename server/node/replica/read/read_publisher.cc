@@ -113,7 +113,7 @@ std::uint64_t ReadPublisher::local_reads() const {
 }
 
 // A leader keeps count too, so that it asks for a lease as soon as it follows.
-bool ReadPublisher::UpdateDemand(std::uint64_t writes, bool disk_hangs) {
+bool ReadPublisher::UpdateDemand(std::uint64_t writes, bool damaged) {
   const LocalShard* local = shard();
   if (local == nullptr) return false;
   const Totals now{local->reads(ReadPath::kLeader) + local->reads(ReadPath::kFollower) +
@@ -122,8 +122,10 @@ bool ReadPublisher::UpdateDemand(std::uint64_t writes, bool disk_hangs) {
   const Totals before = std::exchange(counted_, now).value_or(now);
   const std::uint64_t reads = now.reads - before.reads;
   const bool replicated = replica_.config().voters.size() > 1;
-  const bool wanted = demand_.Update(context_.Now(), reads, writes - before.writes) && replicated &&
-                      !disk_hangs && context_.env().follower_reads();
+  const bool wanted =
+      demand_.Update(context_.Now(), reads, writes - before.writes) && replicated && !damaged &&
+      context_.env().follower_reads() && !state_.rows->DiskFull() &&
+      context_.disk_health().AllowsLease(context_.config().consensus, context_.Now());
   if (wanted) reads_while_wanted_ += reads;
   if (std::exchange(wants_lease_, wanted) == wanted) return false;
   replica_.WantReadLease(context_.Now(), wanted);

@@ -37,7 +37,7 @@ class ReadPublisher {
   bool HasReaders() const;  // after Withdraw, the rows must stay until this is false
 
   // `writes` is the number applied so far. True: the replica may have output.
-  bool UpdateDemand(std::uint64_t writes, bool disk_hangs);
+  bool UpdateDemand(std::uint64_t writes, bool damaged);
   bool wants_lease() const { return wants_lease_; }
   // So far: the reads of this node's clients that stay here whichever replica leads.
   std::uint64_t local_reads() const;

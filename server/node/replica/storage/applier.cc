@@ -113,16 +113,14 @@ void Applier::StartReads(Waiting& waiting) {
   pending_reads_ += waiting.pending_reads;
   for (const std::string& key : cold.keys) {
     SOMETIMES(head_prefetched_in_background);
-    watchdog_.OnStarted(context_.Now());
     engine_.GetInBackground(store::DataKey(key),
-                            context_.OnWorker([this, slot, key](const store::StoredRow& row) {
+                            context_.AfterRead([this, slot, key](const store::StoredRow& row) {
                               kv_->OnPrefetched(slot, key, row);
                               OnRead(slot);
                             }));
   }
   for (const store::RowRange& range : cold.ranges) {
-    watchdog_.OnStarted(context_.Now());
-    auto loaded = context_.OnWorker([this, slot] { OnRead(slot); });
+    auto loaded = context_.AfterRead([this, slot] { OnRead(slot); });
     engine_.ReadInBackground([range, loaded](const store::RowView& view) mutable {
       store::LoadRange(view, range, store::ReadMode::kBlocking);  // Apply reports what fails
       loaded();
@@ -143,8 +141,7 @@ void Applier::StartRangeRead(const store::RangeRead& read, Waiting& waiting) {
   SOMETIMES(range_prefetched_in_background);
   ++waiting.pending_reads;
   ++pending_reads_;
-  watchdog_.OnStarted(context_.Now());
-  auto done = context_.OnWorker([this, read](Rows rows) {
+  auto done = context_.AfterRead([this, read](Rows rows) {
     if (rows) kv_->OnPrefetched(read, *std::move(rows));
     OnRead(read.slot);
   });
@@ -156,7 +153,6 @@ void Applier::StartRangeRead(const store::RangeRead& read, Waiting& waiting) {
 void Applier::OnRead(Slot slot) {
   DECREE_CHECK(pending_reads_ > 0);
   --pending_reads_;
-  watchdog_.OnFinished(context_.Now());
   if (!unapplied_.empty() && slot >= unapplied_.front().chosen.slot) {
     Waiting& waiting = unapplied_.at(slot.value - unapplied_.front().chosen.slot.value);
     DECREE_CHECK(waiting.pending_reads > 0);

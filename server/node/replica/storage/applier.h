@@ -12,7 +12,6 @@
 #include "consensus/replica.h"
 #include "kv/state/state_machine.h"
 #include "server/node/common/host_watch.h"
-#include "server/node/replica/context/read_watchdog.h"
 #include "server/node/replica/context/replica_context.h"
 #include "server/node/replica/context/tombstone_tracker.h"
 
@@ -33,7 +32,7 @@ class Applier {
 
   Applier(const ReplicaContext& context, HostLoop& loop, Listener& listener,
           consensus::Replica& replica, store::Engine& engine, store::StateMachine& machine,
-          TombstoneTracker& tombstones, ReadWatchdog& watchdog)
+          TombstoneTracker& tombstones)
       : context_(context),
         loop_(loop),
         listener_(listener),
@@ -42,7 +41,6 @@ class Applier {
         machine_(machine),
         kv_(dynamic_cast<store::KvMachine*>(&machine)),
         tombstones_(tombstones),
-        watchdog_(watchdog),
         no_yield_through_(replica.chosen()) {}
 
   // These four close the host if the state machine fails.
@@ -82,7 +80,6 @@ class Applier {
   store::StateMachine& machine_;
   store::KvMachine* const kv_;  // null in the placement group, which always applies at once
   TombstoneTracker& tombstones_;
-  ReadWatchdog& watchdog_;
   // At first the recovered slots, so that stale reads do not go back after a restart.
   Slot no_yield_through_;
 

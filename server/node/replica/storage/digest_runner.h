@@ -15,8 +15,7 @@
 
 namespace decree::node {
 
-// Begins the digest of a replica that could not be read. The error follows.
-inline constexpr std::string_view kUnreadableDigest = "unreadable: ";
+using rebalance::kUnreadableDigest;
 
 class DigestRunner {
  public:

@@ -48,7 +48,14 @@ bool LogTruncator::Admit(const consensus::Message& message) {
   if (bytes == 0 || context_.key().shard == kPlacementShard) return true;
   // Slots that wait for a disk read have not been reported yet.
   if (applier_.unapplied_bytes() > 0) ReportUsage(engine_.UnflushedBytes());
-  return context_.env().flush_scheduler().AdmitReplication(context_.key(), bytes);
+  const bool admitted = context_.env().flush_scheduler().AdmitReplication(context_.key(), bytes);
+  refused_bytes_ = admitted ? 0 : bytes;
+  return admitted;
+}
+
+bool LogTruncator::MayAskForLog() {
+  return refused_bytes_ == 0 ||
+         context_.env().flush_scheduler().AdmitReplication(context_.key(), refused_bytes_);
 }
 
 void LogTruncator::ReportUsage(std::uint64_t row_bytes) {

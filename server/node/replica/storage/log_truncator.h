@@ -38,6 +38,8 @@ class LogTruncator {
   // False if the message carries writes for which there is no memory now. It is then treated as
   // lost, and consensus sends it again.
   bool Admit(const consensus::Message& message);
+  // False while the last refused message would be refused again. Asking for it only loads others.
+  bool MayAskForLog();
   void OnApplied(const std::vector<consensus::ChosenDecree>& run);
   // Flushes if the unflushed rows, or the decrees that produced them, exceed the limit.
   void MaybeFlush();
@@ -80,6 +82,7 @@ class LogTruncator {
   std::uint64_t applied_bytes_ = 0;
   Slot flushed_;                     // the rows hold everything <= flushed_ durably
   std::size_t unflushed_bytes_ = 0;  // of applied decrees above it
+  std::size_t refused_bytes_ = 0;    // of the last message with writes; 0: it was admitted
   bool flushing_ = false;
   bool release_log_ = false;    // after the next flush
   Slot released_;               // how far ReleaseLog has trimmed the disk's log

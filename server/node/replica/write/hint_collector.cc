@@ -37,10 +37,21 @@ std::size_t HintCollector::Collect(WriteQueue& queue, std::size_t limit) {
       ranges_.Hold(queue.Take(commands_.size()));
     }
   }
-  if (pending_reads_ == 0) return commands_.size();
-  const auto reading =
-      std::ranges::find_if(commands_, [](const Entry& entry) { return entry.pending_reads > 0; });
-  return static_cast<std::size_t>(reading - commands_.begin());
+  RefuseUnreadable(queue);
+  const auto waiting = std::ranges::find_if(
+      commands_, [](const Entry& entry) { return entry.pending_reads > 0 || entry.unreadable; });
+  return static_cast<std::size_t>(waiting - commands_.begin());
+}
+
+void HintCollector::RefuseUnreadable(WriteQueue& queue) {
+  while (!commands_.empty() && commands_.front().unreadable) {
+    Pop(1);
+    RpcResponse refusal = context_.AnswerFrame();
+    refusal.code = Errc::kUnavailable;
+    refusal.detail = "the stored value is damaged on node " + ToString(context_.env().node());
+    queue.Take(0).reply.Send(std::move(refusal));
+    on_read_();  // for the commands behind it
+  }
 }
 
 void HintCollector::Add(const CommandView& command, std::vector<CheckedRange> ranges) {
@@ -50,8 +61,8 @@ void HintCollector::Add(const CommandView& command, std::vector<CheckedRange> ra
     heads_.emplace_back();
     if (access.needs_value) return;  // every replica has to read the row
     const Result<RowHead> head = machine_.TryHead(access.key);
-    if (head) heads_.back() = *head;
-    if (store::WouldBlock(head)) ReadInBackground(access.key);
+    if (!head) return ReadInBackground(access.key);
+    heads_.back() = *head;
   });
 }
 
@@ -59,22 +70,22 @@ void HintCollector::ReadInBackground(std::string_view key) {
   SOMETIMES(hint_read_in_background);
   ++commands_.back().pending_reads;
   ++pending_reads_;
-  watchdog_.OnStarted(context_.Now());
   const std::uint64_t command = popped_commands_ + commands_.size() - 1;
   const std::uint64_t head = popped_heads_ + heads_.size() - 1;
   engine_.GetInBackground(store::DataKey(key),
-                          context_.OnWorker([this, command, head](const store::StoredRow& row) {
+                          context_.AfterRead([this, command, head](const store::StoredRow& row) {
                             OnRead(command, head, row);
                           }));
 }
 
-// After a failed read the key has no hint, and each replica reads it for itself.
+// After a transient failure the key has no hint, and each replica reads it for itself.
 void HintCollector::OnRead(std::uint64_t command, std::uint64_t head, const store::StoredRow& row) {
   DECREE_CHECK(pending_reads_ > 0);
   --pending_reads_;
-  watchdog_.OnFinished(context_.Now());
   if (command >= popped_commands_) {
-    --commands_.at(command - popped_commands_).pending_reads;
+    Entry& entry = commands_.at(command - popped_commands_);
+    --entry.pending_reads;
+    if (!row && !store::WouldBlock(row)) entry.unreadable = true;
     if (const Result<RowHead> read = store::HeadOf(row)) heads_.at(head - popped_heads_) = *read;
   }
   on_read_();

@@ -13,7 +13,6 @@
 
 #include "kv/api/payload.h"
 #include "kv/state/state_machine.h"
-#include "server/node/replica/context/read_watchdog.h"
 #include "server/node/replica/context/replica_context.h"
 #include "server/node/replica/write/range_reader.h"
 #include "server/node/replica/write/write_queue.h"
@@ -24,17 +23,16 @@ class HintCollector {
  public:
   // `on_read` is called on the worker after each read from disk.
   HintCollector(const ReplicaContext& context, store::Engine& engine,
-                const store::KvMachine& machine, RangeReader& ranges, ReadWatchdog& watchdog,
-                std::function<void()> on_read)
+                const store::KvMachine& machine, RangeReader& ranges, std::function<void()> on_read)
       : context_(context),
         engine_(engine),
         machine_(machine),
         ranges_(ranges),
-        watchdog_(watchdog),
         on_read_(std::move(on_read)) {}
 
   // Starts the reads of the first `limit` waiting commands. Returns how many at the front have all
   // of theirs. It moves those whose ranges need the disk from the queue to the RangeReader.
+  // It refuses those whose rows are damaged, because applying them would stop this replica.
   std::size_t Collect(WriteQueue& queue, std::size_t limit);
   // The hints of the first `commands`, which must be complete, for a batch with this time.
   PayloadHeader Header(std::size_t commands, WallMs time_ms) const;
@@ -47,9 +45,11 @@ class HintCollector {
     std::vector<CheckedRange> ranges;  // one for each check; without rows below format level 5
     std::size_t keys = 0;
     std::size_t pending_reads = 0;
+    bool unreadable = false;  // one of its rows is damaged
   };
 
   void Add(const CommandView& command, std::vector<CheckedRange> ranges);
+  void RefuseUnreadable(WriteQueue& queue);
   void ReadInBackground(std::string_view key);
   void OnRead(std::uint64_t command, std::uint64_t head, const store::StoredRow& row);
 
@@ -57,7 +57,6 @@ class HintCollector {
   store::Engine& engine_;
   const store::KvMachine& machine_;
   RangeReader& ranges_;
-  ReadWatchdog& watchdog_;
   const std::function<void()> on_read_;
 
   std::deque<Entry> commands_;

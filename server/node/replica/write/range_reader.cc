@@ -12,7 +12,7 @@ namespace {
 
 // No further write starts its reads beside this many, which leaves read threads for other clients.
 constexpr std::size_t kMaxRangeReads = 16;
-// Each page shows the watchdog that the disk works, and lets other reads have the thread.
+// Each page shows that the disk works, and lets other reads have the thread.
 constexpr std::size_t kRangePageBytes = std::size_t{2} << 20;
 // Further writes go on counting against the worker's write budget, which bounds their number.
 constexpr std::size_t kMaxUnbudgetedWrites = 4096;
@@ -36,13 +36,8 @@ std::vector<txn::RangeCheck> RangeChecksOf(const CommandView& command) {
 }  // namespace
 
 RangeReader::RangeReader(const ReplicaContext& context, store::KvMachine& machine,
-                         TombstoneTracker& tombstones, ReadWatchdog& watchdog,
-                         std::function<void(PendingWrite&&)> on_read)
-    : context_(context),
-      machine_(machine),
-      tombstones_(tombstones),
-      watchdog_(watchdog),
-      on_read_(std::move(on_read)) {}
+                         TombstoneTracker& tombstones, std::function<void(PendingWrite&&)> on_read)
+    : context_(context), machine_(machine), tombstones_(tombstones), on_read_(std::move(on_read)) {}
 
 ShardRange RangeReader::OwnRange() const {
   return machine_.HasForeignRows() ? machine_.facts().split.range : ShardRange();
@@ -107,8 +102,7 @@ void RangeReader::StartReads(PendingWrite& write) {
 }
 
 void RangeReader::ReadPage(const Range& range, store::RangeRows rows, Instant began) {
-  watchdog_.OnStarted(context_.Now());
-  auto done = context_.OnWorker([this, range, began](Result<store::RangeRows> read) {
+  auto done = context_.AfterRead([this, range, began](Result<store::RangeRows> read) {
     OnPage(range, std::move(read), began);
   });
   auto scan = [check = range->check(), now = machine_.facts().time_ms, rows = std::move(rows),
@@ -122,7 +116,6 @@ void RangeReader::ReadPage(const Range& range, store::RangeRows rows, Instant be
 // After a failed read the range has no hint, and each replica reads it for itself.
 void RangeReader::OnPage(const Range& range, Result<store::RangeRows> rows, Instant began) {
   const Instant now = context_.Now();
-  watchdog_.OnFinished(now);
   if (rows && !rows->next.empty()) return ReadPage(range, *std::move(rows), began);
   DECREE_CHECK(reads_ > 0);
   --reads_;

@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "kv/state/state_machine.h"
-#include "server/node/replica/context/read_watchdog.h"
 #include "server/node/replica/context/replica_context.h"
 #include "server/node/replica/context/tombstone_tracker.h"
 #include "server/node/replica/write/pending_write.h"
@@ -26,8 +25,7 @@ class RangeReader {
  public:
   // `on_read` gets each held write back, once TryRead is certain to succeed for it.
   RangeReader(const ReplicaContext& context, store::KvMachine& machine,
-              TombstoneTracker& tombstones, ReadWatchdog& watchdog,
-              std::function<void(PendingWrite&&)> on_read);
+              TombstoneTracker& tombstones, std::function<void(PendingWrite&&)> on_read);
   RangeReader(const RangeReader&) = delete;
   RangeReader& operator=(const RangeReader&) = delete;
 
@@ -63,7 +61,6 @@ class RangeReader {
   const ReplicaContext& context_;
   store::KvMachine& machine_;
   TombstoneTracker& tombstones_;
-  ReadWatchdog& watchdog_;
   const std::function<void(PendingWrite&&)> on_read_;
 
   std::list<Held> held_;  // oldest first

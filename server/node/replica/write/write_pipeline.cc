@@ -47,8 +47,7 @@ std::size_t TouchedBytes(const CommandView& command, const store::KvMachine& mac
 
 WritePipeline::WritePipeline(const ReplicaContext& context, HostLoop& loop,
                              consensus::Replica& replica, store::Engine& engine,
-                             store::StateMachine& machine, TombstoneTracker& tombstones,
-                             ReadWatchdog& watchdog)
+                             store::StateMachine& machine, TombstoneTracker& tombstones)
     : context_(context),
       loop_(loop),
       replica_(replica),
@@ -60,11 +59,11 @@ WritePipeline::WritePipeline(const ReplicaContext& context, HostLoop& loop,
       watch_clock_(context, replica, kv_, clock_),
       depth_(machine.facts().split.range.depth) {
   if (!kv_) return;
-  ranges_.emplace(context, *kv_, tombstones, watchdog, [this](PendingWrite&& write) {
+  ranges_.emplace(context, *kv_, tombstones, [this](PendingWrite&& write) {
     queue_.Push(std::move(write));
     loop_.Mark();
   });
-  hints_.emplace(context, engine, *kv_, *ranges_, watchdog, [&loop] { loop.Mark(); });
+  hints_.emplace(context, engine, *kv_, *ranges_, [&loop] { loop.Mark(); });
 }
 
 void WritePipeline::Write(PendingWrite&& write) {
@@ -114,7 +113,7 @@ bool WritePipeline::CheckStall() {
   if (!leads || !queue_.HasWaiting()) waits_for_memory_since_.reset();
   const std::optional<Instant> since = stalled_since_ ? stalled_since_ : waits_for_memory_since_;
   if (!since) return false;
-  const Duration timeout = kStallElectionTimeouts * context_.config().consensus.election_max;
+  const Duration timeout = StallTimeout(context_.config().consensus);
   if (context_.Now() - *since <= timeout) return false;
   SOMETIMES(leadership_given_up_in_a_stall);
   return true;

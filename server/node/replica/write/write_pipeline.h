@@ -20,14 +20,10 @@
 
 namespace decree::node {
 
-// A leader whose disk stalls for this many maximum election timeouts transfers leadership.
-inline constexpr int kStallElectionTimeouts = 4;
-
 class WritePipeline {
  public:
   WritePipeline(const ReplicaContext& context, HostLoop& loop, consensus::Replica& replica,
-                store::Engine& engine, store::StateMachine& machine, TombstoneTracker& tombstones,
-                ReadWatchdog& watchdog);
+                store::Engine& engine, store::StateMachine& machine, TombstoneTracker& tombstones);
   WritePipeline(const WritePipeline&) = delete;
   WritePipeline& operator=(const WritePipeline&) = delete;
 

@@ -1,0 +1,114 @@
+"""Damaged, short and missing table and blob files are repaired in place."""
+import os
+import random
+from pathlib import Path
+
+from harness import expect, wait_until
+from scenario import SLOW_ELECTIONS
+
+GROUP = "hurt"
+
+
+def _flip(file):
+    with file.open("r+b") as opened:
+        opened.seek(file.stat().st_size // 3)
+        byte = opened.read(1)[0]
+        opened.seek(-1, os.SEEK_CUR)
+        opened.write(bytes([byte ^ 1]))
+
+
+def _shorten(file):
+    os.truncate(file, file.stat().st_size // 4)
+
+
+def _largest(node, shard, suffix):
+    return max(Path(node.folder).glob(f"rows/{shard}-*/*.{suffix}"), key=os.path.getsize)
+
+
+def _put_all(node, count):
+    values = {f"k{i}": random.randbytes(32 << 10 if i % 4 == 0 else 900) for i in range(count)}
+    for key, value in values.items():
+        answer = node.call("PUT", f"/v1/kv/{key}?timeout=20s", value, timeout=25)
+        expect(answer.status in (200, 201), f"put {key}: {answer}")
+    return values
+
+
+def _filled(cluster, nodes, shards):
+    first = cluster.of(nodes, shards, *SLOW_ELECTIONS)[0]
+    values = _put_all(first, 60 * shards)
+    cluster.cli("compact").check_returncode()
+    return values
+
+
+def _expect_values(nodes, values):
+    for node in nodes:
+        for key, value in values.items():
+            answer = node.call("GET", f"/v1/kv/{key}?timeout=20s", timeout=25)
+            expect(answer.body == value, f"get {key}: {answer}")
+
+
+def _await_repairs(cluster, nodes, count):
+    line = f"\ndecree_repaired_replicas_total {count}\n".encode()
+    wait_until("the repairs", lambda: all(
+        line in node.call("GET", "/metrics").body for node in nodes), 60)
+    cluster.expect_equal_replicas()
+
+
+def test_a_flipped_bit_on_each_node_fails_no_request(cluster):
+    values = _filled(cluster, 3, 4)
+    cluster.nodes[0].set(rebalance="off")
+    for shard, (node, suffix) in enumerate(zip(cluster.nodes, ("sst", "blob", "sst"))):
+        _flip(_largest(node, shard, suffix))
+        cluster.cli("shard", "transfer-leader", str(shard), "--to", str(node.id))
+    exported = cluster.cli("--timeout", "20s", "export", "-")
+    expect(len(exported.stdout.splitlines()) == len(values), exported.stderr)
+    _expect_values(cluster.nodes, _put_all(cluster.nodes[0], len(values)))
+    _await_repairs(cluster, cluster.nodes, 1)
+
+
+def test_a_start_finds_short_and_missing_files(cluster):
+    values = _filled(cluster, 3, 4)
+    node = cluster.nodes[2]
+    node.terminate()
+    for shard in range(4):
+        (_shorten, os.remove)[shard % 2](_largest(node, shard, ("sst", "blob")[shard // 2]))
+    node.start()
+    _expect_values(cluster.nodes, values)
+    _await_repairs(cluster, [node], 4)
+
+
+def test_a_compaction_finds_the_damage(cluster):
+    _filled(cluster, 3, 1)
+    _flip(_largest(cluster.nodes[2], 0, "sst"))
+    cluster.cli("compact")
+    _await_repairs(cluster, cluster.nodes[2:], 1)
+
+
+def test_the_only_copy_keeps_serving_its_other_keys(cluster):
+    values = _filled(cluster, 1, 1)
+    node = cluster.nodes[0]
+    node.terminate()
+    _flip(_largest(node, 0, "blob"))
+    node.start()
+    lost = [key for key in values if node.call("GET", f"/v1/kv/{key}").status != 200]
+    expect(len(lost) == 1, lost)
+    refused = node.call("PUT", f"/v1/kv/{lost[0]}", b"new")
+    expect(refused.status == 503 and b"damaged" in refused.body, refused)
+    del values[lost[0]]
+    _expect_values(cluster.nodes, values)
+    wait_until("the alarm", lambda: b"damaged files of shard 0" in cluster.cli("status").stdout, 30)
+
+
+def test_a_replica_without_room_for_its_repair_stays_open(cluster):
+    values = _filled(cluster, 3, 1)
+    node = cluster.nodes[2]
+    node.terminate()
+    _flip(_largest(node, 0, "blob"))
+    node.environment = {"LD_PRELOAD": cluster.program("tests/cluster/libmock_space.so"),
+                        "DECREE_MOCK_FREE_GB": "4"}
+    node.start()
+    cluster.cli("check")
+    wait_until("the alarm", lambda: b"no room for the snapshot" in cluster.cli("status").stdout, 60)
+    expect("has no room for a second copy" in node.log(9000), node.log(9000))
+    cluster.nodes[1].kill()
+    _expect_values(cluster.nodes[::2], values)
