@@ -4,6 +4,11 @@ clients write, read and run transactions, and shards move and split. Ends with 0
 that the clients were told agrees.
 
     tests/cluster/chaos.py --build build --minutes 10     needs root: namespaces and a small tmpfs
+
+With --table it instead measures what clients see during lasting faults; see fault_table/.
+
+    tests/cluster/chaos.py --build build --table --etcd
+    tests/cluster/chaos.py --build build --table saturated --cores 0.2
 """
 import argparse
 import collections
@@ -20,6 +25,7 @@ import zlib
 
 from bank import Bank, Lists
 from bank_probe import expect_no_transaction_left
+from fault_table import command as table
 from harness import Cluster, Failure, Node, expect, wait_until
 from judge import Clients
 from load import kv
@@ -417,17 +423,22 @@ def describe(chaos):
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--build", required=True, help="folder with decreed and decree")
-    parser.add_argument("--minutes", type=float, default=1)
+    parser.add_argument("--minutes", type=float, help="default: 1, or 10 for --table saturated")
     parser.add_argument("--hours", type=float, default=0)
     parser.add_argument("--seed", type=int, default=int.from_bytes(os.urandom(4), "little"))
     parser.add_argument("--only", help="faults, with commas")
     parser.add_argument("--keys", type=int, default=0, help="to import first, and check at the end")
+    table.add_options(parser)
     options = parser.parse_args()
+    if options.table:
+        table.check_options(parser, options)
     if not allowed():
         print("not run: network namespaces need root")
         return 77  # for ctest: skipped
+    if options.table:
+        return table.run(options)
     kinds = [f for f in Chaos.FAULTS if not options.only or f.__name__ in options.only.split(",")]
-    seconds = 3600 * options.hours or 60 * options.minutes
+    seconds = 3600 * options.hours or 60 * (1 if options.minutes is None else options.minutes)
     print(f"seed {options.seed}")
     build = os.path.abspath(options.build)
     with Network(range(1, NODES + 1)) as network, Cluster(build) as cluster:
