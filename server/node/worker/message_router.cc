@@ -56,6 +56,11 @@ void MessageRouter::PassToTwin(const consensus::Envelope& envelope) {
 
 void MessageRouter::Send(std::vector<consensus::Envelope> envelopes) {
   if (worker_.closed()) return;
+  std::erase_if(envelopes, [this](const consensus::Envelope& envelope) {
+    if (!std::holds_alternative<consensus::Learn>(envelope.message)) return false;
+    const auto host = worker_.Find({envelope.shard, envelope.from.id});
+    return host && !worker_.space_gate().MayAskForLog(*host);
+  });
   const auto stays = [here = worker_.node()](const auto& envelope) {
     return envelope.to.node == here;
   };

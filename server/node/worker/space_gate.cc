@@ -124,23 +124,35 @@ void SpaceGate::Refuse(ShardHost& host, PendingWrite&& write, std::string detail
       });
 }
 
-// If the shard needs this vote, what was proposed before the leader knew has to be accepted, or no
-// delete could follow it.
 bool SpaceGate::AdmitReplication(const ShardHost& host, const consensus::Message& message) {
   const std::vector<consensus::Decree>* decrees = CarriedDecrees(message);
   if (decrees == nullptr || host.key().shard == kPlacementShard) return true;
   std::size_t bytes = 0;
   for (const consensus::Decree& decree : *decrees) bytes += View(decree.payload).size();
-  const DiskState& disk = Sample(host.disk(), bytes);
-  if (disk.pressure != store::SpacePressure::kCritical) return true;
-  const OtherVoters others = CountOtherVoters(host);
-  if (others.with_space < others.majority && Now() >= *disk.settled_at) return true;
-  if (std::ranges::none_of(*decrees, DecreeAddsData)) return true;
+  DiskState& disk = Sample(host.disk(), bytes);
+  if (!DropsData(host, disk) || std::ranges::none_of(*decrees, DecreeAddsData)) return true;
   SOMETIMES(replication_dropped_for_space);
+  if (std::holds_alternative<consensus::Learned>(message)) disk.page_dropped_at[host.key()] = Now();
   return false;
 }
 
-const SpaceGate::DiskState& SpaceGate::Sample(const store::Disk& disk, std::size_t bytes) {
+bool SpaceGate::MayAskForLog(const ShardHost& host) {
+  constexpr Duration kAskAgainAfter = 10s;
+  const DiskState& disk = Sample(host.disk(), 0);
+  const auto dropped = disk.page_dropped_at.find(host.key());
+  return dropped == disk.page_dropped_at.end() || Now() - dropped->second >= kAskAgainAfter ||
+         !DropsData(host, disk);
+}
+
+// If the shard needs this vote, what was proposed before the leader knew has to be accepted, or no
+// delete could follow it.
+bool SpaceGate::DropsData(const ShardHost& host, const DiskState& disk) const {
+  if (disk.pressure != store::SpacePressure::kCritical) return false;
+  const OtherVoters others = CountOtherVoters(host);
+  return others.with_space >= others.majority || Now() < *disk.settled_at;
+}
+
+SpaceGate::DiskState& SpaceGate::Sample(const store::Disk& disk, std::size_t bytes) {
   DiskState& state = disks_[&disk];
   const Instant now = Now();
   state.bytes_since_sample += bytes;
@@ -150,6 +162,7 @@ const SpaceGate::DiskState& SpaceGate::Sample(const store::Disk& disk, std::size
   state.bytes_since_sample = 0;
   if (state.pressure < store::SpacePressure::kFull) {
     state.settled_at.reset();
+    state.page_dropped_at.clear();
   } else if (!state.settled_at) {
     // One interval until every node has reported, and one until every node has had an answer.
     state.settled_at = now + 2 * worker_.config().report_every + kSpaceSampleInterval;

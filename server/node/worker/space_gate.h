@@ -57,6 +57,8 @@ class SpaceGate {
   // False if the message carries data for which there is no space. It is then treated as lost, and
   // consensus sends it again.
   bool AdmitReplication(const ShardHost& host, const consensus::Message& message);
+  // False for a while after a page of the log was dropped, which asking would only bring again.
+  bool MayAskForLog(const ShardHost& host);
   // Call regularly while the disk is full, so that the first write after a pause need not wait.
   void Refresh(const store::Disk& disk) { Sample(disk, 0); }
 
@@ -68,6 +70,7 @@ class SpaceGate {
     // Set while it is full. Until then the log may still free space, and the other nodes may not
     // have heard of it or reported their own disks.
     std::optional<Instant> settled_at;
+    std::map<ReplicaKey, Instant> page_dropped_at;
   };
   // Of a shard, without the one on the local disk and those that are out of service.
   struct OtherVoters {
@@ -77,7 +80,8 @@ class SpaceGate {
   };
 
   void Refuse(ShardHost& host, PendingWrite&& write, std::string detail);
-  const DiskState& Sample(const store::Disk& disk, std::size_t bytes);
+  bool DropsData(const ShardHost& host, const DiskState& disk) const;
+  DiskState& Sample(const store::Disk& disk, std::size_t bytes);
   OtherVoters CountOtherVoters(const ShardHost& host) const;
   bool IsOutOfService(ShardId shard, const ReplicaPlace& place) const;
   bool IsKnownFull(Incarnation disk) const;

@@ -236,6 +236,27 @@ TEST_F(LinkScenarioTest, ATransferToAPeerThatDoesNotVotePausesNoWrite) {
   EXPECT_GE(world_.now() - asked, kSeconds) << answer;
 }
 
+TEST_F(LinkScenarioTest, WritesThatADiskCannotTakeAreNotSentAgainAndAgain) {
+  Form(3, {.shards = 1});
+  const MachineId leader = AwaitLeader(0);
+  const MachineId sick = OthersThan(leader).back();
+  for (const Sickness sickness : {Sickness::kFullDisk, Sickness::kHangingSyncs}) {
+    LastingFault fault(*cluster_, sickness, sick, leader);
+    fault.Inject();
+    world_.RunFor(kSeconds);
+    int copies = 0;
+    const std::string value(100'000, 'v');
+    cluster_->network().on_send = [&](MachineId to, Frame& frame) {
+      copies += to == sick && frame.bytes.size() > value.size() ? 1 : 0;
+    };
+    EXPECT_EQ(cluster_->Put(leader, "k", value).code, Errc::kOk);
+    world_.RunFor(5 * kSeconds);
+    EXPECT_LE(copies, 3) << NameOf(sickness);
+    fault.Heal();
+    world_.RunFor(kGraceTime);
+  }
+}
+
 TEST_F(LinkScenarioTest, CleanRestartsDoNotMakeANodeUnsteady) {
   Form(3, {.shards = 1});
   for (const bool clean : {true, true, true, false, false}) {
