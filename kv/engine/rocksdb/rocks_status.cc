@@ -1,7 +1,8 @@
 #include "kv/engine/rocksdb/rocks_status.h"
 
 #include <cerrno>
-#include <cstring>
+#include <string_view>
+#include <system_error>
 
 #include "kv/engine/rocksdb/rocks_files.h"
 #include "kv/engine/rocksdb/rocks_reserve_files.h"
@@ -22,8 +23,8 @@ std::string TextOf(const rocksdb::Status& status) {
 // RocksDB does not mark every ENOENT as such. A file that cannot be created is another fault.
 bool LacksAFile(const rocksdb::Status& status) {
   const std::string text = status.ToString();
-  const auto has = [&text](const char* part) { return text.find(part) != std::string::npos; };
-  return has(std::strerror(ENOENT)) && !has("appending") &&
+  const auto has = [&text](std::string_view part) { return text.find(part) != std::string::npos; };
+  return has(std::generic_category().message(ENOENT)) && !has("appending") &&
          (has(".sst") || has(".blob") || has("MANIFEST-"));
 }
 

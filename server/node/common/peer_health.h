@@ -17,9 +17,9 @@ namespace decree::node {
 class PeerHealth {
  public:
   struct Link {
-    std::atomic<NodeId> relay{};         // that reaches the peer while this node does not
-    std::atomic<Duration> round_trip{};  // without queueing; 0: unknown
-    std::atomic<bool> impaired{false};   // it is unreachable, or answers late again and again
+    std::atomic<NodeId> relay;          // that reaches the peer while this node does not
+    std::atomic<Duration> round_trip;   // without queueing; 0: unknown
+    std::atomic<bool> impaired{false};  // it is unreachable, or answers late again and again
   };
   Link& link() { return link_; }
 
@@ -30,10 +30,10 @@ class PeerHealth {
 
  private:
   Link link_;
-  std::atomic<Duration> lag_{};  // summed up; early votes reduce it
-  std::atomic<Instant> counted_until_{};
-  std::atomic<Duration> backoff_{};
-  std::atomic<Instant> refused_until_{};
+  std::atomic<Duration> lag_;  // summed up; early votes reduce it
+  std::atomic<Instant> counted_until_;
+  std::atomic<Duration> backoff_;
+  std::atomic<Instant> refused_until_;
 };
 
 using PeerHealthTable = std::map<NodeId, std::shared_ptr<PeerHealth>>;

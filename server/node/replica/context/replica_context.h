@@ -80,7 +80,9 @@ class ReplicaContext {
   template <class Step>
   auto AfterRead(Step step) const {
     return OnWorker([ticket = disk_health_.reads.Begin(), reading = reading_,
-                     step = std::move(step)](auto... given) mutable { step(std::move(given)...); });
+                     step = std::move(step)](auto&&... given) mutable {
+      step(std::forward<decltype(given)>(given)...);
+    });
   }
 
   // Runs a guarded `step` after the worker has sent its messages and before it serves its sockets,
