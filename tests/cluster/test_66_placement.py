@@ -118,9 +118,17 @@ def test_overwrites_do_not_fill_a_disk_that_is_half_empty(cluster):
 
 
 def test_a_hot_key_does_not_rewrite_its_shard_on_a_fuller_disk(cluster):
-    def compacted():
+    def written(kind):
         page = node.call("GET", "/metrics").body.decode()
-        return float(re.search(r"(?m)^decree_disk_compacted_bytes_total\S* (\S+)", page)[1])
+        return float(re.search(rf"(?m)^decree_disk_{kind}_bytes_total\S* (\S+)", page)[1])
+
+    def compacted():
+        """The metrics date from the node's last report, so this waits for two new ones."""
+        for report in range(2):
+            logged = written("log")
+            _store(node, [f"marker{report}"], 1)
+            wait_until("a new report", lambda: written("log") > logged, 60)
+        return written("compacted")
 
     with small_disks(cluster, "250m"):
         node = cluster.first(16)
@@ -134,7 +142,7 @@ def test_a_hot_key_does_not_rewrite_its_shard_on_a_fuller_disk(cluster):
         before = compacted()
         _store(node, ["hot"] * 4000, 2000)
         factor = (compacted() - before) / (4000 * 2000)
-        expect(factor < 1.5, f"compactions wrote {factor:.1f} bytes for each byte put")
+        expect(factor < 0.5, f"compactions wrote {factor:.1f} bytes for each byte put")
 
 
 def test_the_first_disk_of_a_node_is_drained_and_removed(cluster):
