@@ -77,7 +77,7 @@ class SessionTable {
   // the limits.
   Status Remember(const SessionRef& session, const CommandResult& result, ApplyMoment moment,
                   RowOverlay& rows);
-  // The keys of the rows that Admit would probably read to bring this session into memory.
+  // The keys of the rows that Admit would probably read to bring a session into memory.
   std::vector<std::string> RowsToAdmit(const SessionRef& session) const;
   // Ends sessions that were idle too long, a bounded number of them: the rest count as unknown
   // already.

@@ -132,7 +132,7 @@ Status Worker::OnRowsOpened(store::Disk& disk, ReplicaKey key,
   const bool from_snapshot = stored && stored->from_snapshot;
   Status opened = hosts_.count(key) ? Status() : OpenHost(disk, key, room, std::move(stored));
   repairs_.OnOpened(key, opened && from_snapshot);
-  // A node without peers has the only copy. Whoever starts it has to hear that it is incomplete.
+  // A node without peers has the only copy. Its start must fail if that is incomplete.
   const bool may_stay_closed = node_->has_peers || repairs_.Find(key) != nullptr;
   if (opened || opened.error() != Errc::kCorruption || !may_stay_closed) return opened;
   repairs_.OnDamage(disk, key, opened.error());

@@ -1,4 +1,4 @@
-// Damaged rows are rebuilt in place, whoever finds the damage.
+// Damaged rows are rebuilt in place, however the damage is found.
 #include <gmock/gmock.h>
 
 #include "kv/state/kv_rows.h"
