@@ -72,7 +72,10 @@ class Exchange {
     source_.asked.pop_front();
     RpcResponse response;
     if (call.request.method == Method::kSnapshotClose) {
-      ++closed_;
+      const SnapshotClose close = Decode<SnapshotClose>(call.request.body).value();
+      // Without an ID it only asks the source to check its files.
+      DECREE_CHECK((close.id != 0) != static_cast<bool>(*close.suspect));
+      closed_ += close.id != 0;
     } else if (call.request.method == Method::kSnapshotOpen) {
       response = Opened();
     } else {
