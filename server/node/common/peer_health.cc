@@ -1,6 +1,7 @@
 #include "server/node/common/peer_health.h"
 
 #include <algorithm>
+#include <cmath>
 
 #include "kv/base/mark.h"
 
@@ -10,6 +11,7 @@ namespace {
 constexpr Duration kMaxVoteLag = 100ms;
 constexpr Duration kMinLeaseBackoff = 1s;
 constexpr Duration kMaxLeaseBackoff = 32s;
+constexpr Duration kLagDecayTime = 10s;
 
 }  // namespace
 
@@ -21,7 +23,9 @@ void PeerHealth::OnVoteDue(Instant due, Instant now, bool delays_write) {
     if (before > Duration()) lag_ = std::max(before - (due - now), Duration());
     return;
   }
+  const Duration recent = RecentLag(now);
   const Instant from = std::clamp(counted_until_.exchange(now), due, now);
+  recent_lag_ = recent + (now - from);
   lag_ = std::min(before + (now - from), kMaxVoteLag);
   if (lag_.load() < kMaxVoteLag) return;
 
@@ -34,6 +38,11 @@ void PeerHealth::OnVoteDue(Instant due, Instant now, bool delays_write) {
   }
   backoff_ = std::clamp(backoff, kMinLeaseBackoff, kMaxLeaseBackoff);
   refused_until_ = now + backoff_.load();
+}
+
+Duration PeerHealth::RecentLag(Instant now) const {
+  const double age = std::chrono::duration<double>(now - counted_until_.load()) / kLagDecayTime;
+  return std::chrono::duration_cast<Duration>(recent_lag_.load() * std::exp(-std::max(age, 0.0)));
 }
 
 }  // namespace decree::node

@@ -27,11 +27,14 @@ class PeerHealth {
   // holds a lease. Time in which several shards wait counts once.
   void OnVoteDue(Instant due, Instant now, bool delays_write);
   bool AllowsLease(Instant now) const { return !link_.impaired && now >= refused_until_.load(); }
+  // For how long its votes were overdue within about the last ten seconds.
+  Duration RecentLag(Instant now) const;
 
  private:
   Link link_;
   std::atomic<Duration> lag_;  // summed up; early votes reduce it
   std::atomic<Instant> counted_until_;
+  std::atomic<Duration> recent_lag_;  // as of counted_until_
   std::atomic<Duration> backoff_;
   std::atomic<Instant> refused_until_;
 };

@@ -175,6 +175,26 @@ TEST_F(FollowerReadTest, AFollowerThatIsBehindGetsNoFirstLease) {
   EXPECT_TRUE(gate.Admit(follower));
 }
 
+TEST_F(FollowerReadTest, ALateFollowerGetsLeasesOnlyIfTheOtherIsLateToo) {
+  const ShardHost& host = *cluster_.AwaitLeader();
+  HostNode& leader = cluster_.NodeOf(Leader());
+  const ReplicaContext context(leader, *leader.disk, host.key(), host.replica());
+  LeaseGate gate(context, host.replica());
+  std::vector<consensus::Member> followers = host.replica().config().voters;
+  std::erase_if(followers, [&](const auto& voter) { return voter.node == leader.node(); });
+  const auto lag = [&](const consensus::Member& follower, Duration time) {
+    Pass(time);
+    leader.peer(follower.node).OnVoteDue(context.Now() - time, context.Now(), true);
+  };
+  lag(followers.at(0), 300ms);
+  EXPECT_FALSE(gate.Admit(followers[0]));
+  lag(followers.at(1), 200ms);
+  EXPECT_TRUE(gate.Admit(followers[0]));
+  EXPECT_TRUE(gate.Admit(followers[1]));
+  lag(followers[0], 1s);
+  EXPECT_FALSE(gate.Admit(followers[0]));
+}
+
 TEST_F(FollowerReadTest, TheShardSleepsOnceNobodyReads) {
   EXPECT_GE(holder_.host->local_reads(), 100U);
   Pass(15s);

@@ -17,6 +17,9 @@ constexpr Duration kMaxOverdueVote = 25ms;
 // A vote that is missing for longer says more about its replica than about the node.
 constexpr Duration kCountedLagPerVote = 250ms;
 constexpr Duration kApplicantForgottenAfter = 1s;
+// Under equal CPU quotas, one follower may lag three times as much as the other.
+constexpr int kMaxLagRatio = 4;
+constexpr Duration kMinSharedLag = 100ms;
 
 }  // namespace
 
@@ -28,10 +31,25 @@ bool LeaseGate::Admit(const consensus::Member& from) {
   const Instant now = voter->asked_at = context_.Now();
   if (CatchesUp(*voter)) return false;
   if (voter->due != kNever && now - voter->due >= kMaxOverdueVote) return false;
-  const bool healthy = context_.env().peer(from.node).AllowsLease(now) && !IsFar(from.node);
+  PeerHealth& peer = context_.env().peer(from.node);
+  const bool prompt =
+      peer.AllowsLease(now) || (!peer.link().impaired && SharesLagWithOthers(from.node, now));
+  const bool healthy = prompt && !IsFar(from.node);
   if (!healthy && !DECREE_BUG(SICK_PEER_GETS_LEASES)) return false;
   voter->lease_ends = now + context_.config().consensus.lease;
   return true;
+}
+
+// If all followers take turns at being late, the cause is load, and the reads need them all.
+bool LeaseGate::SharesLagWithOthers(NodeId node, Instant now) const {
+  const Duration lag = context_.env().peer(node).RecentLag(now);
+  const auto shares = [&](const consensus::Member& voter) {
+    if (voter.node == node || voter.node == context_.env().node()) return true;
+    const Duration other = context_.env().peer(voter.node).RecentLag(now);
+    return other >= kMinSharedLag && kMaxLagRatio * other >= lag;
+  };
+  return replica_.config().voters.size() > 2 &&
+         std::ranges::all_of(replica_.config().voters, shares);
 }
 
 // Whether the leader has a quorum of much nearer voters.

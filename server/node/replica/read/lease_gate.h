@@ -37,6 +37,7 @@ class LeaseGate {
     return replica_.VotedBy(voter.member.id) < voter.first_needed;
   }
   void TimeVote(Applicant& voter, Instant now) const;
+  bool SharesLagWithOthers(NodeId node, Instant now) const;
   bool IsFar(NodeId node) const;
 
   const ReplicaContext& context_;
