@@ -239,6 +239,7 @@ Result<Operation> MakeBatch(BatchCall call) {
   operation.retry = call.options.retry;
   if (auto ok = CheckRetry(operation.retry); !ok) return ok.error();
   std::vector<WriteBatch::Op> ops = std::move(call.batch).TakeOps();
+  operation.ops.reserve(ops.size());
   for (std::size_t i = 0; i < ops.size(); ++i) {
     auto op = MakeBatchOp(std::move(ops[i]));
     if (!op) {

@@ -3,9 +3,9 @@
 #include <charconv>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 
 #include "kv/api/range_check.h"
+#include "kv/base/flat_map.h"
 
 namespace decree {
 namespace {
@@ -101,14 +101,15 @@ Status CheckBatchLimits(const std::vector<BatchOpView>& ops) {
   }
   std::size_t bytes = kCommandOverhead;
   std::size_t range_keys = 0;
-  std::unordered_map<std::string_view, std::size_t> written;
+  FlatMap<std::string_view, std::size_t> written;
+  if (ops.size() > 1) written.reserve(ops.size());
   for (std::size_t i = 0; i < ops.size(); ++i) {
     const auto name = [i] { return "operation " + std::to_string(i); };
     if (const Status op = CheckOp(ops[i], range_keys); !op) {
       return Error(op.error().code(), name() + ": " + op.error().detail());
     }
     bytes += SizeBound(ops[i]);
-    if (!Writes(ops[i].kind)) continue;
+    if (ops.size() == 1 || !Writes(ops[i].kind)) continue;
     const auto [first, fresh] = written.emplace(ops[i].key, i);
     if (!fresh) {
       return Error(Errc::kInvalidArgument,

@@ -160,7 +160,7 @@
       "a key that was purged when it had expired still counts as there")                          \
   BUG(STALE_PREFETCH_USED, "session", "kv/state/row_heads.cc",                                    \
       "a prefetched head is used although the key has changed since")                             \
-  BUG(STALE_HINT_USED, "session", "kv/state/row_heads.cc",                                        \
+  BUG(STALE_HINT_USED, "session", "kv/state/head_index.cc",                                       \
       "a leader's hint is used although the key may have changed since (S2)")                     \
   BUG(FAILED_PREFETCH_IS_ABSENT, "session", "kv/state/state_machine.cc",                          \
       "a key whose prefetch failed is treated as absent (P9)")                                    \
@@ -331,7 +331,13 @@
       "a move that cannot keep up does not slow the writers")                                     \
   BUG(LATE_READ_FILLS_CACHE, "reads", "kv/engine/row_cache.cc",                                   \
       "a background read caches a row that was replaced meanwhile")                               \
-  BUG(EXPIRED_ROW_STAYS_CACHED, "reads", "kv/engine/row_buffer.cc",                               \
+  BUG(VIEW_SEES_LATER_ROWS, "snapshot", "kv/engine/layered_view.cc",                              \
+      "a view shows rows that were written after it was taken")                                   \
+  BUG(FROZEN_ROWS_UNREAD, "reads", "kv/engine/table_queue.cc",                                    \
+      "reads miss the rows that are on their way into the engine")                                \
+  BUG(FLUSH_OVERTAKES_TABLES, "snapshot", "kv/engine/table_queue.cc",                             \
+      "a flush ends before the engine has the frozen tables")                                     \
+  BUG(EXPIRED_ROW_STAYS_CACHED, "reads", "kv/engine/pending_rows.cc",                             \
       "a row that expiry has removed stays in the cache")                                         \
   BUG(CACHE_SURVIVES_SNAPSHOT, "reads", "server/node/replica/shard_host.cc",                      \
       "cached rows are served after a snapshot has replaced them")                                \

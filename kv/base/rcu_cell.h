@@ -37,12 +37,24 @@ class RcuCell {
   // ---- the writer ----
   const T* current() const { return current_.load(); }
   void Clear() { current_ = nullptr; }
-  void Publish(const T& value) {
-    const auto is_free = [this](const Version& old) { return &old != current_ && old.pins == 0; };
-    const auto found = std::ranges::find_if(versions_, is_free);
-    Version& next = found == versions_.end() ? versions_.emplace_front() : *found;
-    static_cast<T&>(next) = value;
-    current_ = &next;
+  void Publish(const T& value) { current_ = &CopyOf(value); }
+  // Changes the value in place, or a copy if it is pinned. Meanwhile the cell is empty.
+  template <class Change>
+  void Update(const Change& change) {
+    Version* version = current_.exchange(nullptr);
+    if (version == nullptr) {
+      version = &CopyOf(T());
+    } else if (version->pins != 0) {
+      version = &CopyOf(*version, version);
+    }
+    change(static_cast<T&>(*version));
+    current_ = version;
+  }
+  // Frees what the replaced versions hold.
+  void ReleaseUnpinned() {
+    for (Version& old : versions_) {
+      if (IsFree(old)) static_cast<T&>(old) = T();
+    }
   }
   template <class Predicate>
   bool AnyPinned(const Predicate& matches) const {
@@ -51,7 +63,16 @@ class RcuCell {
   }
 
  private:
-  std::atomic<const Version*> current_{nullptr};
+  bool IsFree(const Version& old) const { return &old != current_ && old.pins == 0; }
+  Version& CopyOf(const T& value, const Version* source = nullptr) {
+    const auto is_free = [&](const Version& old) { return &old != source && IsFree(old); };
+    const auto found = std::ranges::find_if(versions_, is_free);
+    Version& next = found == versions_.end() ? versions_.emplace_front() : *found;
+    static_cast<T&>(next) = value;
+    return next;
+  }
+
+  std::atomic<Version*> current_{nullptr};
   std::forward_list<Version> versions_;  // never freed, because a reader may be about to pin one
 };
 

@@ -53,21 +53,22 @@ void EmptyRanges::Add(const EmptyRanges& others, const KeyRange& within) {
 
 // A put divides its range and the delete joins it again, so a short queue is known exactly in any
 // order of keys. A long one may use only half of the memory for that.
-void EmptyRanges::OnWrite(const RowWrite& write) {
+void EmptyRanges::OnWrite(const RowChange& write) {
+  const auto successor = [&write] { return std::string(write.key) + '\0'; };
   const auto above = ranges_.upper_bound(write.key);
   const bool has_lower = above != ranges_.begin();
   if (!write.value) {
     const bool touches_upper = above != ranges_.end() && above->first.starts_with(write.key) &&
-                               above->first == write.key + '\0';
+                               above->first == successor();
     const bool touches_lower = has_lower && std::prev(above)->second == write.key;
-    if (touches_lower || touches_upper) Add({write.key, write.key + '\0'});
+    if (touches_lower || touches_upper) Add({std::string(write.key), successor()});
     return;
   }
   if (!has_lower || std::prev(above)->second <= write.key) return;
   if (DECREE_BUG(PUT_LEAVES_RANGE_EMPTY)) return;
   KeyRange range = Take(std::prev(above));
-  Insert({std::move(range.from), write.key});
-  if (bytes_ < kMaxBytes / 2) Insert({write.key + '\0', std::move(range.to)});
+  Insert({std::move(range.from), std::string(write.key)});
+  if (bytes_ < kMaxBytes / 2) Insert({successor(), std::move(range.to)});
 }
 
 const std::string* EmptyRanges::Skip(std::string_view key, bool reverse) const {

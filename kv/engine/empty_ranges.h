@@ -7,11 +7,11 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
 
+#include "kv/base/rcu_cell.h"
 #include "kv/engine/engine.h"
 
 namespace decree::store {
@@ -29,7 +29,7 @@ class EmptyRanges {
 
   void Add(KeyRange range);
   void Add(const EmptyRanges& others, const KeyRange& within);
-  void OnWrite(const RowWrite& write);
+  void OnWrite(const RowChange& write);
 
   // Where a cursor that seeks `key` may seek instead. Null if no range is in its way.
   const std::string* Skip(std::string_view key, bool reverse) const;
@@ -48,25 +48,27 @@ class EmptyRanges {
   std::size_t bytes_ = 0;
 };
 
-// Ranges that one thread maintains and others copy from.
+// Ranges that one thread maintains and others copy from. Neither side waits.
 class SharedEmptyRanges {
  public:
+  SharedEmptyRanges() { ranges_.Publish({}); }
+
   // On that one thread.
-  const EmptyRanges& get() const { return ranges_; }
+  const EmptyRanges& get() const { return *ranges_.current(); }
   template <class Change>
   void Update(const Change& change) {
-    const std::lock_guard lock(mutex_);
-    change(ranges_);
+    ranges_.Update(change);
+    ranges_.ReleaseUnpinned();
   }
 
+  // During an update it returns no range.
   EmptyRanges CopyAhead(std::string_view key, bool reverse, std::size_t count) const {
-    const std::lock_guard lock(mutex_);
-    return ranges_.Ahead(key, reverse, count);
+    const auto ranges = ranges_.Read();
+    return ranges ? ranges->Ahead(key, reverse, count) : EmptyRanges();
   }
 
  private:
-  mutable std::mutex mutex_;
-  EmptyRanges ranges_;
+  RcuCell<EmptyRanges> ranges_;
 };
 
 // The part of a prefix that a non-blocking cursor had before it when tombstones made it give up.

@@ -1,12 +1,13 @@
 // The rows of one shard replica: an ordered map with atomic batches, consistent views, file-based
 // snapshots and an explicit moment of durability. Two implementations with one contract:
-// RocksEngine (a RocksDB of its own, WAL off) and MemEngine; a RowBuffer stands before either.
+// RocksEngine (a RocksDB of its own, WAL off) and MemEngine; PendingRows stands before either.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -18,13 +19,29 @@
 
 namespace decree::store {
 
-struct RowWrite {
-  std::string key;
-  std::optional<std::string> value;  // none: delete
+struct RowChange {
+  std::string_view key;
+  std::optional<std::string_view> value;  // none: delete
   // Whoever wrote it knows that there was no row under the key: deleted soon, it leaves no trace.
   bool fresh = false;
 };
+
+// The same with its own bytes.
+struct RowWrite {
+  std::string key;
+  std::optional<std::string> value;
+  bool fresh = false;
+
+  RowChange view() const { return {key, value, fresh}; }
+};
 using RowBatch = std::vector<RowWrite>;  // later entries win over earlier ones of the same key
+
+inline std::vector<RowChange> ChangesOf(const RowBatch& batch) {
+  std::vector<RowChange> changes;
+  changes.reserve(batch.size());
+  for (const RowWrite& write : batch) changes.push_back(write.view());
+  return changes;
+}
 
 using StoredRow = Result<std::optional<std::string>>;  // none: there is no such row
 
@@ -122,6 +139,8 @@ class CompactionFilter {
   virtual std::optional<std::string> Rewrite(std::string_view value) const = 0;
 };
 
+class RowTable;
+
 class Engine {
  public:
   using Done = std::function<void(Status)>;
@@ -132,6 +151,9 @@ class Engine {
   // Atomic and visible at once; durable only after a flush. One writer thread at a time. After a
   // failure the batch is as it was.
   virtual Status Write(RowBatch&& batch) = 0;
+  // The same for the changes of a finished table, on a thread of the disk. One at a time. `done` is
+  // dropped if the engine closes first.
+  virtual void WriteInBackground(std::shared_ptr<const RowTable> table, Done done) = 0;
   // Writes come faster than the disk takes them. They succeed all the same and never wait, because
   // what is chosen has to be applied: turn new ones away at the door. Cheap; from the writer's
   // thread.
@@ -144,7 +166,16 @@ class Engine {
   // Any thread.
   virtual Result<std::optional<std::string>> Get(std::string_view key) const = 0;
   virtual StoredRow TryGet(std::string_view key) const = 0;  // ReadMode::kNonBlocking
+  // TryGet for each key. It visits those that it could read, in any order.
+  using KeyVisitor = std::function<void(std::size_t index, std::optional<std::string_view> row)>;
+  virtual void TryGetMany(std::span<const std::string_view> keys, const KeyVisitor& visit) const {
+    for (std::size_t i = 0; i < keys.size(); ++i) {
+      if (const StoredRow row = TryGet(keys[i])) visit(i, *row);
+    }
+  }
   virtual std::unique_ptr<RowView> View() const = 0;
+  // Each get and each cursor may show its own moment. That saves a lock of the database.
+  virtual std::unique_ptr<RowView> UnpinnedView() const { return View(); }
 
   // These run on the disk's read threads, many at once and in any order. The callback is dropped
   // if the engine closes first.

@@ -9,7 +9,6 @@
 #include <atomic>
 #include <cstdint>
 #include <deque>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -20,7 +19,10 @@
 namespace decree::store {
 
 // Thread-safe. A reader calls Find, and after a miss reads the engine and calls Fill. A writer
-// calls Invalidate, and must keep readers from the engine between that call and its write.
+// calls Invalidate, and must keep readers from using a lease that they got before its write.
+//
+// No call waits for another thread, which may be suspended. If a partition stays locked, Find
+// misses, Fill does nothing, and Invalidate leaves its work to the next holder of the lock.
 class RowCache {
  public:
   // Identifies one opening of one replica's rows. The entries of a closed one age out.
@@ -44,7 +46,7 @@ class RowCache {
   Lookup Find(Owner owner, std::string_view key);
   void Fill(Owner owner, std::string_view key, Lease lease, std::string_view row);
   void Invalidate(Owner owner, std::string_view key);
-  Counts Count();
+  Counts Count() const;
 
  private:
   static constexpr std::size_t kPartitions = 64;
@@ -57,14 +59,22 @@ class RowCache {
     bool referenced = false;
   };
   struct alignas(64) Partition {
-    std::mutex mutex;
+    std::atomic<bool> locked{false};
+    std::atomic<bool> has_deferred{false};
+    // Written under the lock.
+    std::atomic<std::uint64_t> bytes{0};
+    std::atomic<std::uint64_t> hits{0};
+    std::atomic<std::uint64_t> misses{0};
     FlatMap<std::uint64_t, Entry> entries;  // by hash; keys that collide share an entry
     std::deque<std::uint64_t> clock;        // the hash of each entry, once
     std::vector<std::uint16_t> missed;      // fingerprints of recent misses
     Lease last_lease = 0;
-    Counts counts;
+    std::array<std::atomic<std::uint64_t>, 32> deferred{};  // hashes to invalidate; 0: free
+    std::atomic<bool> all_invalid{false};                   // those did not suffice
   };
+  class TryLock;
 
+  static void Clear(Partition& partition, std::uint64_t hash);
   static void SetBytes(Partition& partition, Entry& entry, std::string bytes);
   bool MissedRecently(Partition& partition, std::uint64_t hash) const;
   void Evict(Partition& partition) const;

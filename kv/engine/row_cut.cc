@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "kv/base/bug.h"
-#include "kv/engine/sorted_rows.h"
+#include "kv/engine/layered_view.h"
 
 namespace decree::store {
 namespace {
@@ -18,14 +18,14 @@ constexpr std::size_t kUndoPieceBytes = std::size_t{256} << 10;
 RowCut::RowCut(std::unique_ptr<RowView> view, RowCutOptions options)
     : options_(std::move(options)), view_(std::move(view)) {}
 
-bool RowCut::OnWrite(const RowBatch& batch) {
+bool RowCut::OnWrite(std::span<const RowChange> batch) {
   const std::lock_guard lock(mutex_);
   if (!view_) return false;
   std::size_t added = 0;
-  for (const RowWrite& row : batch) {
+  for (const RowChange& row : batch) {
     const bool restored =
         row.key.starts_with(options_.prefix) || std::ranges::count(options_.metadata, row.key) > 0;
-    if (!restored || !written_.insert(row.key).second) continue;
+    if (!restored || !written_.emplace(row.key).second) continue;
     added += kBytesPerWrittenKey + row.key.size();
   }
   written_bytes_ += added;
@@ -75,9 +75,8 @@ Result<std::unique_ptr<RowView>> Undo(std::unique_ptr<RowView> checkpoint,
     if (!reader.ok()) return Error(Errc::kCorruption, "the file UNDO is malformed");
     earlier.push_back({std::move(record.key), std::move(record.value)});
   }
-  const SortedRows none(SortedRows::Deletes::kKeep);
-  return ViewOf(std::make_shared<const SortedRows>(none.With(std::move(earlier))),
-                std::move(checkpoint));
+  RowLayers layers{{std::make_shared<const RowTable>(ChangesOf(earlier))}};
+  return std::unique_ptr<RowView>(new LayeredView(std::move(layers), std::move(checkpoint)));
 }
 
 }  // namespace decree::store

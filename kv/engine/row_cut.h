@@ -8,6 +8,7 @@
 #include <mutex>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -41,7 +42,7 @@ class RowCut {
   ~RowCut() { Abandon(); }
 
   // Before the batch reaches the engine. False: the cut has ended, and needs no more calls.
-  bool OnWrite(const RowBatch& batch);
+  bool OnWrite(std::span<const RowChange> batch);
   void Abandon();  // releases the view
   // Ends the cut, and adds the file unless none of its rows was written. It reads rows.
   // kUnavailable: the cut was abandoned, or too many rows were written.

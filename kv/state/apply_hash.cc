@@ -18,10 +18,10 @@ void StoreHashWord(std::uint64_t word, char* out) {
 
 }  // namespace
 
-std::uint64_t ExtendApplyHash(std::uint64_t hash, std::span<const RowWrite> writes) {
+std::uint64_t ExtendApplyHash(std::uint64_t hash, std::span<const RowChange> writes) {
   constexpr std::size_t kWordBytes = sizeof hash;
   std::array<char, 3 * kWordBytes> link{};
-  for (const RowWrite& write : writes) {
+  for (const RowChange& write : writes) {
     StoreHashWord(hash, link.data());
     StoreHashWord(Hash64(write.key), &link[kWordBytes]);
     std::size_t size = 2 * kWordBytes;

@@ -15,7 +15,7 @@
 namespace decree::store {
 
 // The result does not depend on how a sequence of writes is divided among calls.
-std::uint64_t ExtendApplyHash(std::uint64_t hash, std::span<const RowWrite> writes);
+std::uint64_t ExtendApplyHash(std::uint64_t hash, std::span<const RowChange> writes);
 
 // What a replica reports for a marked slot in place of the digest of its rows; `facts` are as of
 // that slot. Nullopt if a mark in the slot asks for that digest, or the hash has not begun. Both

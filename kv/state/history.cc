@@ -114,14 +114,14 @@ void History::Invalidate(WallMs now, WallMs valid_from) {
   changed_ = true;
 }
 
-void History::Add(std::uint64_t version, HistoryRow event, RowOverlay& rows) {
+void History::Add(std::uint64_t version, HistoryRow event, RowWriter& rows) {
   if (event.time_ms > facts_.watched_until_ms) return;
   WatchLease& lease = *facts_.lease;
   if (event.time_ms < lease.floor_ms) event.time_ms = lease.latest_ms = lease.floor_ms;
   std::string row_key = HistoryKey(version);
   std::string row_value = HistoryValue(event);
   facts_.bytes += row_key.size() + row_value.size();
-  rows.PutFresh(std::move(row_key), std::move(row_value));
+  rows.PutFresh(row_key, row_value);
   if (facts_.first == 0) {
     facts_.first = version;
     facts_.first_ms = event.time_ms;
@@ -144,7 +144,7 @@ bool History::Wanted(const Row& row, std::uint64_t bytes, WallMs now) const {
 }
 
 // More rows go than came, so that the history shrinks to its limits whatever is written.
-Status History::Trim(WallMs now, const ForeignRows& hidden, RowOverlay& rows) {
+Status History::Trim(WallMs now, const ForeignRows& hidden, RowWriter& rows) {
   const std::size_t most = limits_.trims_per_slot + 2 * std::exchange(added_, 0);
   if (Status trimmed = prefixes_.Trim(now, rows); !trimmed) return trimmed;
   if (!Overdue(now)) return {};
@@ -182,8 +182,8 @@ Status History::Trim(WallMs now, const ForeignRows& hidden, RowOverlay& rows) {
   if (error) return *error;
   if (!visited) return visited;
   SOMETIMES(history_trimmed);
-  for (std::string& row_key : gone) rows.Delete(std::move(row_key));
-  for (RowWrite& row : kept) rows.Write(std::move(row));
+  for (std::string& row_key : gone) rows.Delete(row_key);
+  for (const RowWrite& row : kept) rows.Write(row.view());
   facts_ = left;
   changed_ = true;
   return {};
@@ -194,10 +194,10 @@ std::optional<RowRange> History::TrimRange(WallMs now) const {
   return RowRange{HistoryKey(facts_.first), HistoryKey(UINT64_MAX), limits_.trims_per_slot};
 }
 
-void History::WriteFacts(RowOverlay& rows) {
+void History::WriteFacts(RowWriter& rows) {
   prefixes_.WriteFacts(rows);
   if (!std::exchange(changed_, false)) return;
-  rows.Put(std::string(kHistoryFactsKey), kRowFormat + Encode(facts_));
+  rows.Put(kHistoryFactsKey, kRowFormat + Encode(facts_));
 }
 
 WallMs History::NextExpiry() const {

@@ -21,7 +21,7 @@
 #include "kv/api/payload.h"
 #include "kv/api/watch.h"
 #include "kv/base/shard_range.h"
-#include "kv/engine/row_overlay.h"
+#include "kv/engine/row_writer.h"
 #include "kv/state/foreign_rows.h"
 #include "kv/state/prefix_history.h"
 #include "kv/state/row_range.h"
@@ -80,9 +80,9 @@ class History {
   // Ends the history, because the keys were restored or recovered. The next one will not serve
   // cursors from before `valid_from`.
   void Invalidate(WallMs now, WallMs valid_from);
-  void Add(std::uint64_t version, HistoryRow event, RowOverlay& rows);
-  Status Trim(WallMs now, const ForeignRows& hidden, RowOverlay& rows);  // at the end of a slot
-  void WriteFacts(RowOverlay& rows);                                     // at the end of a batch
+  void Add(std::uint64_t version, HistoryRow event, RowWriter& rows);
+  Status Trim(WallMs now, const ForeignRows& hidden, RowWriter& rows);  // at the end of a slot
+  void WriteFacts(RowWriter& rows);                                     // at the end of a batch
   // The first rows that Trim would read at that time, if any.
   std::optional<RowRange> TrimRange(WallMs now) const;
 

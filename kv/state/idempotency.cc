@@ -59,7 +59,7 @@ Status IdempotencyTable::Load(const RowView& view) {
 }
 
 Result<std::optional<CommandResult>> IdempotencyTable::Admit(const OnceToken& token, WallMs now,
-                                                             RowOverlay& rows, bool renews) {
+                                                             RowWriter& rows, bool renews) {
   const Result<std::optional<std::string>> row = rows.Get(OnceKey(token));
   if (!row) return row.error();
   if (*row) {
@@ -85,12 +85,12 @@ Result<std::optional<CommandResult>> IdempotencyTable::Admit(const OnceToken& to
 }
 
 void IdempotencyTable::Remember(const OnceToken& token, const CommandResult& result, WallMs now,
-                                RowOverlay& rows) {
+                                RowWriter& rows) {
   if (txn::IsEvaluated(result.code)) Keep(token, result, now + limits_.kept_ms, rows);
 }
 
 Result<std::optional<CommandResult>> IdempotencyTable::Find(const OnceToken& token, WallMs now,
-                                                            const RowOverlay& rows) {
+                                                            const RowWriter& rows) {
   const Result<std::optional<std::string>> row = rows.Get(OnceKey(token));
   if (!row) return row.error();
   if (!*row) return std::optional<CommandResult>();
@@ -101,7 +101,7 @@ Result<std::optional<CommandResult>> IdempotencyTable::Find(const OnceToken& tok
 }
 
 Result<std::optional<CommandResult>> IdempotencyTable::Take(const OnceToken& token, WallMs now,
-                                                            RowOverlay& rows) {
+                                                            RowWriter& rows) {
   const StoredRow row = rows.Get(OnceKey(token));
   if (!row) return row.error();
   if (!*row) return std::optional<CommandResult>();
@@ -113,23 +113,23 @@ Result<std::optional<CommandResult>> IdempotencyTable::Take(const OnceToken& tok
 }
 
 void IdempotencyTable::Keep(const OnceToken& token, const CommandResult& result,
-                            WallMs expires_at_ms, RowOverlay& rows) {
+                            WallMs expires_at_ms, RowWriter& rows) {
   std::string row = Encode(Answer{expires_at_ms, token.asked, result});
   const std::uint64_t bytes = kAnswerBytes + row.size();
   bytes_ += bytes;
   first_expiry_ = std::min(first_expiry_, expires_at_ms);
   rows.Put(OnceExpiryKey(expires_at_ms, token), SizeValue(bytes));
-  rows.Put(OnceKey(token), std::move(row));
+  rows.Put(OnceKey(token), row);
 }
 
 void IdempotencyTable::Forget(WallMs expires_at_ms, const OnceToken& token, std::uint64_t bytes,
-                              RowOverlay& rows) {
+                              RowWriter& rows) {
   bytes_ -= bytes;
   rows.Delete(OnceExpiryKey(expires_at_ms, token));
   rows.Delete(OnceKey(token));
 }
 
-Status IdempotencyTable::Purge(WallMs now, RowOverlay& rows) {
+Status IdempotencyTable::Purge(WallMs now, RowWriter& rows) {
   purge_is_behind_ = false;
   if (first_expiry_ > now) return {};
   std::vector<std::pair<OnceExpiry, std::uint64_t>> due;
@@ -167,13 +167,13 @@ std::optional<RowRange> IdempotencyTable::PurgeRange(WallMs now) const {
                   limits_.purged_per_slot};
 }
 
-void IdempotencyTable::WriteSize(RowOverlay& rows) {
+void IdempotencyTable::WriteSize(RowWriter& rows) {
   if (bytes_ == written_bytes_) return;
   // Replicas write after different slots: none may keep a row of nothing that another never had.
   if (bytes_ == 0) {
-    rows.Delete(std::string(kOnceBytesKey));
+    rows.Delete(kOnceBytesKey);
   } else {
-    rows.Put(std::string(kOnceBytesKey), SizeValue(bytes_));
+    rows.Put(kOnceBytesKey, SizeValue(bytes_));
   }
   written_bytes_ = bytes_;
 }

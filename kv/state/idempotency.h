@@ -17,7 +17,7 @@
 
 #include "decree/result.h"
 #include "kv/api/command.h"
-#include "kv/engine/row_overlay.h"
+#include "kv/engine/row_writer.h"
 #include "kv/state/kv_rows.h"
 #include "kv/state/row_range.h"
 
@@ -45,24 +45,24 @@ class IdempotencyTable {
 
   // What becomes of a command: a result means "answer this, do not execute"; none means "execute,
   // then Remember". `renews`: a repeat starts the time for which its answer is kept again.
-  Result<std::optional<CommandResult>> Admit(const OnceToken& token, WallMs now, RowOverlay& rows,
+  Result<std::optional<CommandResult>> Admit(const OnceToken& token, WallMs now, RowWriter& rows,
                                              bool renews = false);
-  void Remember(const OnceToken& token, const CommandResult& result, WallMs now, RowOverlay& rows);
+  void Remember(const OnceToken& token, const CommandResult& result, WallMs now, RowWriter& rows);
   // The same for a result that is looked up by its name alone. The name must be new.
   void Keep(const OnceToken& token, const CommandResult& result, WallMs expires_at_ms,
-            RowOverlay& rows);
+            RowWriter& rows);
   static Result<std::optional<CommandResult>> Find(const OnceToken& token, WallMs now,
-                                                   const RowOverlay& rows);
+                                                   const RowWriter& rows);
   // As Find, and removes what it returns.
-  Result<std::optional<CommandResult>> Take(const OnceToken& token, WallMs now, RowOverlay& rows);
+  Result<std::optional<CommandResult>> Take(const OnceToken& token, WallMs now, RowWriter& rows);
   // Beyond the limit, so that idempotency keys alone cannot stop transactions.
   bool HasRoomToKeep() const { return HasRoom(limits_.bytes + limits_.bytes / 2); }
   bool HasRoomToSpare() const { return bytes_ < limits_.bytes / 4; }
   WallMs kept_ms() const { return limits_.kept_ms; }
   // Forgets what is over, a bounded number; the rest counts as unknown already.
-  Status Purge(WallMs now, RowOverlay& rows);
+  Status Purge(WallMs now, RowWriter& rows);
   // Writes the sum of the sizes if it changed since the last call.
-  void WriteSize(RowOverlay& rows);
+  void WriteSize(RowWriter& rows);
 
   // The rows that Purge would read at that time, if any.
   std::optional<RowRange> PurgeRange(WallMs now) const;
@@ -74,7 +74,7 @@ class IdempotencyTable {
   bool HasRoom(std::uint64_t limit) const {
     return bytes_ < limit || (admits_during_purge_ && purge_is_behind_);
   }
-  void Forget(WallMs expires_at_ms, const OnceToken& token, std::uint64_t bytes, RowOverlay& rows);
+  void Forget(WallMs expires_at_ms, const OnceToken& token, std::uint64_t bytes, RowWriter& rows);
 
   IdempotencyLimits limits_;
   std::uint64_t bytes_ = 0;

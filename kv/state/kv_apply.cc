@@ -46,7 +46,7 @@ void KvApply::ApplyMembership(const consensus::ChosenDecree& chosen) {
   if (facts_.limits) {
     facts_.limits = {facts_.limits->root_depth, facts_.time_ms, tables_.Usage(facts_.time_ms)};
     if (!DECREE_BUG(INHERITANCE_NOT_STORED))
-      rows_.Put(std::string(kLimitsKey), Encode(*facts_.limits));
+      rows_.Put(kLimitsKey, Encode(*facts_.limits));
     tables_.UpdateQuotas(facts_);
     // A search in the background then passes the foreign rows, which a purge would do on the
     // worker.
@@ -62,8 +62,8 @@ void KvApply::EnterLevel4(Depth root_depth) {
   if (DECREE_BUG(UPGRADE_FORGETS_SWEEP)) facts_.split.sweep_from.reset();
   facts_.limits = {.root_depth = root_depth};
   compacted_depth_ = std::max(root_depth, facts_.split.swept_depth());
-  rows_.Put(std::string(kLimitsKey), Encode(*facts_.limits));
-  rows_.Put(std::string(kCompactedDepthKey), Encode(*compacted_depth_));
+  rows_.Put(kLimitsKey, Encode(*facts_.limits));
+  rows_.Put(kCompactedDepthKey, Encode(*compacted_depth_));
 }
 
 // Answers the number of keys that it took off. Several leaders may have counted, also before a
@@ -126,7 +126,8 @@ Status KvApply::ApplyCommands(const CommandBatchView& batch,
   if (header && header->clock_offset_ms) {
     SOMETIMES(clock_offset_stored);
     facts_.clock_offset_ms = *header->clock_offset_ms;
-    if (!DECREE_BUG(CLOCK_OFFSET_NOT_STORED)) rows_.Write(ClockOffsetRow(facts_.clock_offset_ms));
+    if (!DECREE_BUG(CLOCK_OFFSET_NOT_STORED))
+      rows_.Write(ClockOffsetRow(facts_.clock_offset_ms).view());
   }
   if (header && *header->root_depth && !facts_.limits) EnterLevel4(**header->root_depth);
   tables_.UpdateQuotas(facts_);
@@ -198,7 +199,7 @@ Status KvApply::PurgeExpired(std::size_t limit) {
     Expired(row.key);
     if (!DECREE_BUG(PURGED_ROW_REMEMBERED)) heads_.Set(row.key, {});
     rows_.Delete(DataKey(row.key));
-    rows_.Delete(std::move(row.row_key));
+    rows_.Delete(row.row_key);
   }
   return {};
 }
@@ -298,7 +299,7 @@ Result<CommandResult> KvApply::Mutate(const CommandView& command) {
 }
 
 Result<KvApply::Current> KvApply::Load(const KeyAccess& access, std::size_t index) const {
-  const RowHead* known = access.needs_value ? nullptr : KnownHead(access.key, index);
+  const auto known = access.needs_value ? std::nullopt : KnownHead(access.key, index);
   if (!known) return ToKeyState(rows_.Get(DataKey(access.key)), access, facts_.time_ms);
   if (verify_heads_) {
     const Result<RowHead> stored = HeadOf(rows_.Get(DataKey(access.key)));
@@ -319,11 +320,11 @@ Result<txn::RangeState> KvApply::LoadRange(const BatchOpView& op) const {
 }
 
 // A key that changed after the leader read it is among the known heads, so they come first.
-const RowHead* KvApply::KnownHead(std::string_view key, std::size_t index) const {
-  if (const RowHead* known = heads_.Find(key)) return known;
-  if (index >= hints_.size() || !hints_[index]) return nullptr;
+std::optional<RowHead> KvApply::KnownHead(std::string_view key, std::size_t index) const {
+  if (const std::optional<RowHead> known = heads_.Find(key)) return known;
+  if (index >= hints_.size() || !hints_[index]) return std::nullopt;
   SOMETIMES(head_hint_used);
-  return &*hints_[index];
+  return hints_[index];
 }
 
 BatchOpResult KvApply::Put(std::string_view key, std::string_view value, WallMs expires_at_ms,
@@ -345,8 +346,10 @@ BatchOpResult KvApply::Put(std::string_view key, std::string_view value, WallMs 
     key_expiry_.OnAdded(expires_at_ms);
     rows_.Put(ExpiryKey(result.expires_at_ms, key), ExpiryValue(value.size()));
   }
-  rows_.Write({DataKey(key), DataValue({result.version, result.expires_at_ms, value}),
-               !current.head.exists || DECREE_BUG(ROW_TAKEN_FOR_FRESH)});
+  AssignDataKey(row_key_, key);
+  AssignDataValue(row_start_, {result.version, result.expires_at_ms, {}});
+  const bool fresh = !current.head.exists || DECREE_BUG(ROW_TAKEN_FOR_FRESH);
+  rows_.Write({row_key_, row_start_, fresh}, value);
   heads_.Set(key, {true, result.version, result.expires_at_ms, value.size()}, current.head);
   ++facts_.keys;
   facts_.data_bytes += key.size() + value.size();
@@ -391,17 +394,21 @@ void KvApply::RecordEvent(std::uint64_t version, KeyEventKind kind, std::string_
   history_.Add(version, {facts_.time_ms, kind, key, value, expiry}, rows_);
 }
 
-RowBatch KvApply::TakeBatch() {
+void KvApply::Finish() {
   // The rows below are written once for all slots of a call, and replicas group slots differently.
   if (facts_.apply_hash) {
-    const auto hashed = std::span(rows_.writes()).subspan(unhashed_writes_);
+    const auto hashed = rows_.writes().subspan(unhashed_writes_);
     facts_.apply_hash = ExtendApplyHash(*facts_.apply_hash, hashed);
   }
   answers_.WriteSize(rows_);
   history_.WriteFacts(rows_);
   facts_.sessions = sessions_.count();
   facts_.session_bytes = sessions_.bytes();
-  return rows_.Take();
+}
+
+Status KvApply::Commit(const RowBatch& summary) {
+  for (const RowWrite& row : summary) rows_.Write(row.view());
+  return rows_.Commit();
 }
 
 void AddSummaryRows(const MachineFacts& facts, SessionHeaders& headers, RowBatch& batch) {

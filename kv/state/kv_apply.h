@@ -1,5 +1,5 @@
-// One Apply call of the key-value machine: executes decrees on an overlay and hands back the row
-// batch. Nothing here changes the engine; a failure leaves facts and rows as they were.
+// One Apply call of the key-value machine: executes decrees as one batch of rows. Without a
+// Commit, facts and rows stay as they were.
 #pragma once
 
 #include <algorithm>
@@ -13,7 +13,7 @@
 
 #include "consensus/decree.h"
 #include "kv/api/command.h"
-#include "kv/engine/row_overlay.h"
+#include "kv/engine/row_writer.h"
 #include "kv/state/earliest_expiry.h"
 #include "kv/state/history.h"
 #include "kv/state/idempotency.h"
@@ -36,9 +36,9 @@ void AddSummaryRows(const MachineFacts& facts, SessionHeaders& headers, RowBatch
 
 class KvApply final : private txn::KeyStore {
  public:
-  KvApply(const Engine& engine, const MachineFacts& facts, ShardTables& tables,
+  KvApply(PendingRows& rows, const MachineFacts& facts, ShardTables& tables,
           txn::ShardState& transactions, RowHeads& heads, EarliestExpiry& key_expiry, ShardId shard)
-      : rows_(engine),
+      : rows_(rows),
         heads_(heads),
         facts_(facts),
         tables_(tables),
@@ -48,7 +48,8 @@ class KvApply final : private txn::KeyStore {
 
   void VerifyHeads() { verify_heads_ = true; }  // as in KvMachine
   Result<AppliedSlot> ApplyDecree(const consensus::ChosenDecree& chosen);
-  RowBatch TakeBatch();  // without the rows of AddSummaryRows
+  void Finish();  // the facts are then complete
+  Status Commit(const RowBatch& summary);
 
   const MachineFacts& facts() const { return facts_; }
   const Removals& removals() const { return removals_; }
@@ -72,7 +73,7 @@ class KvApply final : private txn::KeyStore {
   Result<Current> Load(const KeyAccess& access, std::size_t index) const override;
   Result<txn::RangeState> LoadRange(const BatchOpView& op) const override;
   ShardTime time() const override { return facts_.time(); }
-  const RowHead* KnownHead(std::string_view key, std::size_t index) const;
+  std::optional<RowHead> KnownHead(std::string_view key, std::size_t index) const;
   BatchOpResult Put(std::string_view key, std::string_view value, WallMs expires_at_ms,
                     const Current& current) override;
   BatchOpResult Delete(std::string_view key, const Current& current) override;
@@ -85,7 +86,7 @@ class KvApply final : private txn::KeyStore {
     return {slot_, facts_.time_ms, facts_.clock_offset_ms, level_5_, level_6_};
   }
 
-  RowOverlay rows_;
+  RowWriter rows_;
   RowHeads& heads_;
   MachineFacts facts_;
   ShardTables& tables_;
@@ -101,6 +102,8 @@ class KvApply final : private txn::KeyStore {
   Hints hints_;  // from the running command on; empty if the slot has none that can be used
   std::map<const char*, const RangeHint*> range_hints_;  // by the check's place in the payload
   Removals removals_;
+  std::string row_key_;  // these two are reused by each put
+  std::string row_start_;
   std::optional<Depth> compacted_depth_;
   std::size_t unhashed_writes_ = 0;  // of the slots before the apply hash began
   bool in_step_ = false;             // the running command is a step of a transaction

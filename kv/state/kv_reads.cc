@@ -114,7 +114,7 @@ Result<RangeRows> ReadRange(const RowView& view, const txn::RangeCheck& check, W
   return rows;
 }
 
-Result<txn::RangeState> ValidateRange(const RowOverlay& rows, const BatchOpView& op, WallMs now) {
+Result<txn::RangeState> ValidateRange(const RowWriter& rows, const BatchOpView& op, WallMs now) {
   const txn::RangeCheck check = txn::RangeCheck::Of(op);
   const StoredBounds bounds(check.range);
   txn::RangeValidator validator(check, now);

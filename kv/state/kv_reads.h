@@ -13,7 +13,7 @@
 #include "kv/api/transaction.h"
 #include "kv/base/shard_range.h"
 #include "kv/engine/engine.h"
-#include "kv/engine/row_overlay.h"
+#include "kv/engine/row_writer.h"
 #include "kv/state/range_heads.h"
 #include "kv/txn/batch.h"
 
@@ -41,7 +41,7 @@ Result<RangeRows> ReadRange(const RowView& view, const RangeRead& read, ReadMode
 Result<RangeRows> ReadRange(const RowView& view, const txn::RangeCheck& check, WallMs now,
                             ReadMode mode, RangeRows rows = {}, std::size_t max_bytes = SIZE_MAX);
 // Blocks. For a check that was not read in advance.
-Result<txn::RangeState> ValidateRange(const RowOverlay& rows, const BatchOpView& op, WallMs now);
+Result<txn::RangeState> ValidateRange(const RowWriter& rows, const BatchOpView& op, WallMs now);
 
 // One state of the rows.
 struct ReadSource {
@@ -67,6 +67,7 @@ struct PageBounds {
   bool keys_only = false;
   bool reverse = false;   // from `end` down to `start`
   ShardRange range = {};  // X11: other keys are passed over
+  bool with_sum = false;  // of a count
 };
 
 // Reads one page. It also ends once kMaxScanBytes were read, omitted values and the rows of other

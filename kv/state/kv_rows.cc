@@ -26,22 +26,29 @@ Error Malformed(const char* what) {
 
 }  // namespace
 
+void AssignDataKey(std::string& out, std::string_view key) {
+  out.reserve(1 + key.size());
+  out.assign(1, 'd').append(key);
+}
+
 std::string DataKey(std::string_view key) {
   std::string row;
-  row.reserve(1 + key.size());
-  row.push_back('d');
-  row.append(key);
+  AssignDataKey(row, key);
   return row;
+}
+
+void AssignDataValue(std::string& out, const DataRow& row) {
+  out.reserve(row.value.size() + 24);
+  out.assign(1, kRowFormat);
+  Writer writer(out);
+  writer.Varint(row.version);
+  writer.Varint(row.expires_at_ms);
+  writer.Raw(row.value);
 }
 
 std::string DataValue(const DataRow& row) {
   std::string bytes;
-  bytes.reserve(row.value.size() + 24);
-  bytes.push_back(kRowFormat);
-  Writer writer(bytes);
-  writer.Varint(row.version);
-  writer.Varint(row.expires_at_ms);
-  writer.Raw(row.value);
+  AssignDataValue(bytes, row);
   return bytes;
 }
 

@@ -59,7 +59,10 @@ inline RowHead HeadOf(const DataRow& row) {
 }
 
 std::string DataKey(std::string_view key);
-std::string DataValue(const DataRow& row);
+std::string DataValue(const DataRow& row);  // the value comes last
+// The same into a string that the caller reuses.
+void AssignDataKey(std::string& out, std::string_view key);
+void AssignDataValue(std::string& out, const DataRow& row);
 Result<DataRow> ParseDataValue(std::string_view bytes);  // kCorruption
 
 struct ExpiryRow {

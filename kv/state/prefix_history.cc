@@ -161,7 +161,7 @@ WallMs PrefixHistory::NextExpiry() const {
   return facts_.first == 0 ? 0 : facts_.first_ms + keep_ms_ + keep_ms_ / 64;
 }
 
-Status PrefixHistory::Trim(WallMs now, RowOverlay& rows) {
+Status PrefixHistory::Trim(WallMs now, RowWriter& rows) {
   if (facts_.first == 0 || now <= NextExpiry()) return {};
   std::vector<std::string> expired;
   Status parsed;
@@ -183,14 +183,14 @@ Status PrefixHistory::Trim(WallMs now, RowOverlay& rows) {
     return true;
   };
   if (Status visited = rows.Visit(kPrefixHistoryPrefix, visit, from); !visited) return visited;
-  for (std::string& row_key : expired) rows.Delete(std::move(row_key));
+  for (std::string& row_key : expired) rows.Delete(row_key);
   changed_ = true;
   return parsed;
 }
 
-void PrefixHistory::WriteFacts(RowOverlay& rows) {
+void PrefixHistory::WriteFacts(RowWriter& rows) {
   if (!std::exchange(changed_, false)) return;
-  rows.Put(std::string(kPrefixFactsKey), kRowFormat + Encode(facts_));
+  rows.Put(kPrefixFactsKey, kRowFormat + Encode(facts_));
 }
 
 std::optional<std::uint64_t> PrefixHistory::StartFor(const WatchRequest& request) const {

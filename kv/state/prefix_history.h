@@ -15,7 +15,7 @@
 #include "decree/result.h"
 #include "kv/api/watch.h"
 #include "kv/base/flat_map.h"
-#include "kv/engine/row_overlay.h"
+#include "kv/engine/row_writer.h"
 #include "kv/state/kv_rows.h"
 
 namespace decree::store {
@@ -47,8 +47,8 @@ class PrefixHistory {
   void Restart();  // the History has a gap, so nothing older is of use
   // For each event that leaves the History, in order. True: the caller must store its row.
   bool Keeps(std::uint64_t version, const HistoryRow& event, WallMs now);
-  Status Trim(WallMs now, RowOverlay& rows);
-  void WriteFacts(RowOverlay& rows);
+  Status Trim(WallMs now, RowWriter& rows);
+  void WriteFacts(RowWriter& rows);
 
   // ---- reading ----
   // Whether a command that names the prefix would change something worth a slot.

@@ -23,7 +23,7 @@ constexpr WallMs kMaxIssueTimeLeadMs = 60'000;
 constexpr std::uint64_t kMaxSpilledBytes = 2 * kLargeResultBytes;
 
 Result<std::string> ReadResultRow(std::uint64_t client, std::uint64_t sequence,
-                                  const RowOverlay& rows) {
+                                  const RowWriter& rows) {
   StoredRow row = rows.Get(ResultKey(client, sequence));
   if (!row) return row.error();
   if (!*row) return Error(Errc::kCorruption, "the result of a session's command is missing");
@@ -73,7 +73,7 @@ Status SessionTable::LoadResults(const RowView& view) {
 }
 
 Result<CommandResult> SessionTable::Open(std::uint64_t client, ApplyMoment moment,
-                                         RowOverlay& rows) {
+                                         RowWriter& rows) {
   if (client == 0) return FailedResult(Errc::kInvalidArgument, "a session needs a client id");
   auto at = sessions_.find(client);
   if (at != sessions_.end() && Idle(at->second, moment.time_ms)) {
@@ -103,16 +103,16 @@ SessionTable::Sessions::iterator SessionTable::Add(std::uint64_t client,
 }
 
 void SessionTable::AddResult(Sessions::iterator at, std::uint64_t sequence, std::string row,
-                             RowOverlay& rows) {
+                             RowWriter& rows) {
   const std::uint64_t bytes = kResultBytes + row.size();
   DECREE_CHECK(at->second.results.emplace(sequence, bytes).second);
   bytes_ += bytes;
-  rows.PutFresh(ResultKey(at->first, sequence), std::move(row));
+  rows.PutFresh(ResultKey(at->first, sequence), row);
 }
 
 // A spilled session returns in a slot of any format, because a new leader may not know the level.
 Status SessionTable::RestoreOrOpen(const SessionRef& session, ApplyMoment moment,
-                                   RowOverlay& rows) {
+                                   RowWriter& rows) {
   Result<std::optional<SpilledSession>> spilled = spilled_.Take(session, moment.time_ms, rows);
   if (!spilled) return spilled.error();
   if (!*spilled && !MayOpenImplicitly(session, moment)) return {};
@@ -160,7 +160,7 @@ CommandResult SessionTable::Refusal(const SessionRef& session, ApplyMoment momen
 }
 
 Result<std::optional<CommandResult>> SessionTable::Admit(const SessionRef& session,
-                                                         ApplyMoment moment, RowOverlay& rows) {
+                                                         ApplyMoment moment, RowWriter& rows) {
   auto at = sessions_.find(session.client);
   if (at == sessions_.end()) {
     if (const Status added = RestoreOrOpen(session, moment, rows); !added) return added.error();
@@ -191,7 +191,7 @@ Result<std::optional<CommandResult>> SessionTable::Admit(const SessionRef& sessi
 }
 
 Status SessionTable::Remember(const SessionRef& session, const CommandResult& result,
-                              ApplyMoment moment, RowOverlay& rows) {
+                              ApplyMoment moment, RowWriter& rows) {
   const auto at = sessions_.find(session.client);
   DECREE_CHECK(at != sessions_.end());
   std::string row = Encode(result);
@@ -206,7 +206,7 @@ Status SessionTable::Remember(const SessionRef& session, const CommandResult& re
   return EvictOverLimits(moment, rows);
 }
 
-void SessionTable::ExpireIdle(WallMs now, RowOverlay& rows) {
+void SessionTable::ExpireIdle(WallMs now, RowWriter& rows) {
   for (const UseOrder* order : {&explicit_by_use_, &implicit_by_use_}) {
     for (std::size_t i = 0; i < limits_.expiries_per_slot && !order->empty(); ++i) {
       const auto at = sessions_.find(order->begin()->second);
@@ -263,7 +263,7 @@ void SessionTable::Touch(Sessions::iterator at, ApplyMoment moment) {
 }
 
 void SessionTable::DropResultsBelow(Sessions::iterator at, std::uint64_t sequence,
-                                    RowOverlay& rows) {
+                                    RowWriter& rows) {
   auto& results = at->second.results;
   auto kept = results.begin();
   for (; kept != results.end() && kept->first < sequence; ++kept) {
@@ -276,16 +276,16 @@ void SessionTable::DropResultsBelow(Sessions::iterator at, std::uint64_t sequenc
   acked_below = std::max(acked_below, sequence);
 }
 
-void SessionTable::End(Sessions::iterator at, RowOverlay& rows) {
+void SessionTable::End(Sessions::iterator at, RowWriter& rows) {
   const std::uint64_t opened = at->second.header.opened.value;
   Remove(at, rows);
   if (IsImplicit(opened) && IssueTimeOf(opened) > forgotten_through_ms_) {
     forgotten_through_ms_ = IssueTimeOf(opened);
-    rows.Put(std::string(kForgottenSessionsKey), Encode(forgotten_through_ms_));
+    rows.Put(kForgottenSessionsKey, Encode(forgotten_through_ms_));
   }
 }
 
-void SessionTable::Remove(Sessions::iterator at, RowOverlay& rows) {
+void SessionTable::Remove(Sessions::iterator at, RowWriter& rows) {
   for (const auto& [sequence, bytes] : at->second.results) {
     bytes_ -= bytes;
     rows.Delete(ResultKey(at->first, sequence));
@@ -304,7 +304,7 @@ bool SessionTable::MaySpill(const Session& session, ApplyMoment moment) const {
   return total <= kMaxSpilledBytes;
 }
 
-Status SessionTable::Spill(Sessions::iterator at, RowOverlay& rows) {
+Status SessionTable::Spill(Sessions::iterator at, RowWriter& rows) {
   const SessionHeader& header = at->second.header;
   SpilledSession state{header.acked_below};
   for (const auto& [sequence, bytes] : at->second.results) {
@@ -320,7 +320,7 @@ Status SessionTable::Spill(Sessions::iterator at, RowOverlay& rows) {
 // A client sends a refused command again in a new session, so no copy of it may run later. A
 // session is therefore not spilled if it is idle, or if it is the one whose command is being
 // admitted.
-Status SessionTable::EvictOverLimits(ApplyMoment moment, RowOverlay& rows,
+Status SessionTable::EvictOverLimits(ApplyMoment moment, RowWriter& rows,
                                      std::uint64_t admitting) {
   while (sessions_.size() > limits_.sessions || bytes_ > limits_.bytes) {
     SOMETIMES(session_evicted_over_limit);

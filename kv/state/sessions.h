@@ -21,7 +21,7 @@
 #include "decree/result.h"
 #include "kv/api/command.h"
 #include "kv/base/flat_map.h"
-#include "kv/engine/row_overlay.h"
+#include "kv/engine/row_writer.h"
 #include "kv/state/idempotency.h"
 #include "kv/state/kv_rows.h"
 #include "kv/state/spilled_sessions.h"
@@ -68,20 +68,20 @@ class SessionTable {
   }
 
   // kOpenSession: opening an open one is fine and counts as use.
-  Result<CommandResult> Open(std::uint64_t client, ApplyMoment moment, RowOverlay& rows);
+  Result<CommandResult> Open(std::uint64_t client, ApplyMoment moment, RowWriter& rows);
   // What becomes of a command: a result means "answer this, do not execute"; none means "execute,
   // then Remember". Drops results that the client acknowledged.
   Result<std::optional<CommandResult>> Admit(const SessionRef& session, ApplyMoment moment,
-                                             RowOverlay& rows);
+                                             RowWriter& rows);
   // Keeps the result of a command that Admit let through. Evicts least recently used sessions over
   // the limits.
   Status Remember(const SessionRef& session, const CommandResult& result, ApplyMoment moment,
-                  RowOverlay& rows);
+                  RowWriter& rows);
   // The keys of the rows that Admit would probably read to bring a session into memory.
   std::vector<std::string> RowsToAdmit(const SessionRef& session) const;
   // Ends sessions that were idle too long, a bounded number of them: the rest count as unknown
   // already.
-  void ExpireIdle(WallMs now, RowOverlay& rows);
+  void ExpireIdle(WallMs now, RowWriter& rows);
   // Adds the headers of the sessions used since the last call.
   void TakeHeaders(SessionHeaders& headers);
 
@@ -107,20 +107,20 @@ class SessionTable {
   Status LoadForgotten(const RowView& view);
   UseOrder& OrderOf(const SessionHeader& header);
   Sessions::iterator Add(std::uint64_t client, const SessionHeader& header);
-  void AddResult(Sessions::iterator at, std::uint64_t sequence, std::string row, RowOverlay& rows);
-  Status RestoreOrOpen(const SessionRef& session, ApplyMoment moment, RowOverlay& rows);
+  void AddResult(Sessions::iterator at, std::uint64_t sequence, std::string row, RowWriter& rows);
+  Status RestoreOrOpen(const SessionRef& session, ApplyMoment moment, RowWriter& rows);
   WallMs ForgottenThrough(WallMs now) const;
   bool MayOpenImplicitly(const SessionRef& session, ApplyMoment moment) const;
   CommandResult Refusal(const SessionRef& session, ApplyMoment moment, std::string detail) const;
   WallMs ExpiryOf(const Session& session) const;
   bool Idle(const Session& session, WallMs now) const;
   void Touch(Sessions::iterator at, ApplyMoment moment);
-  void DropResultsBelow(Sessions::iterator at, std::uint64_t sequence, RowOverlay& rows);
-  void End(Sessions::iterator at, RowOverlay& rows);
-  void Remove(Sessions::iterator at, RowOverlay& rows);
+  void DropResultsBelow(Sessions::iterator at, std::uint64_t sequence, RowWriter& rows);
+  void End(Sessions::iterator at, RowWriter& rows);
+  void Remove(Sessions::iterator at, RowWriter& rows);
   bool MaySpill(const Session& session, ApplyMoment moment) const;
-  Status Spill(Sessions::iterator at, RowOverlay& rows);
-  Status EvictOverLimits(ApplyMoment moment, RowOverlay& rows, std::uint64_t admitting = 0);
+  Status Spill(Sessions::iterator at, RowWriter& rows);
+  Status EvictOverLimits(ApplyMoment moment, RowWriter& rows, std::uint64_t admitting = 0);
 
   SessionLimits limits_;
   SpilledSessions spilled_;

@@ -25,7 +25,7 @@ Status SpilledSessions::Load(const RowView& view) {
 }
 
 void SpilledSessions::Put(const SessionRef& session, WallMs used_ms, const SpilledSession& state,
-                          RowOverlay& rows) {
+                          RowWriter& rows) {
   DECREE_CHECK(IsImplicit(session.opened));
   SOMETIMES(session_spilled);
   const WallMs issued_ms = IssueTimeOf(session.opened);
@@ -34,11 +34,11 @@ void SpilledSessions::Put(const SessionRef& session, WallMs used_ms, const Spill
                  std::max(used_ms, issued_ms) + idle_ms_, rows);
   if (issued_ms <= latest_issue_ms_) return;
   latest_issue_ms_ = issued_ms;
-  rows.Put(std::string(kSpilledSessionsKey), Encode(latest_issue_ms_));
+  rows.Put(kSpilledSessionsKey, Encode(latest_issue_ms_));
 }
 
 Result<std::optional<SpilledSession>> SpilledSessions::Take(const SessionRef& session, WallMs now,
-                                                            RowOverlay& rows) {
+                                                            RowWriter& rows) {
   if (!MayHold(session)) return std::optional<SpilledSession>();
   const auto record = records_->Take(SpilledName(session), now, rows);
   if (!record) return record.error();

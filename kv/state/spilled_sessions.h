@@ -30,11 +30,10 @@ class SpilledSessions {
   Status Load(const RowView& view);
 
   bool HasRoom() const { return records_->HasRoomToSpare(); }
-  void Put(const SessionRef& session, WallMs used_ms, const SpilledSession& state,
-           RowOverlay& rows);
+  void Put(const SessionRef& session, WallMs used_ms, const SpilledSession& state, RowWriter& rows);
   // Removes and returns the session, if it is here and has not expired.
   Result<std::optional<SpilledSession>> Take(const SessionRef& session, WallMs now,
-                                             RowOverlay& rows);
+                                             RowWriter& rows);
   // False if Take would find nothing. It reads no row, so new sessions cost no lookup.
   bool MayHold(const SessionRef& session) const;
   // No session that was issued after this time has expired here.

@@ -8,8 +8,9 @@
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/base/unknown_format.h"
-#include "kv/engine/row_buffer.h"
+#include "kv/engine/pending_rows.h"
 #include "kv/state/earliest_expiry.h"
+#include "kv/state/head_reader.h"
 #include "kv/state/kv_apply.h"
 #include "kv/state/kv_reads.h"
 #include "kv/state/kv_rows.h"
@@ -68,12 +69,8 @@ Result<std::optional<MachineFacts>> LoadFacts(const Rows& rows) {
 }  // namespace
 
 struct KvMachine::Impl {
-  StoredRow GetForClient(const std::string& key, ReadMode mode) const {
-    if (buffer != nullptr) return buffer->GetCached(key, mode);
-    return mode == ReadMode::kBlocking ? engine.Get(key) : engine.TryGet(key);
-  }
-
-  Engine& engine;
+  std::unique_ptr<PendingRows> own_rows;  // in front of a plain engine
+  PendingRows& engine;
   consensus::Config genesis;
   MachineFacts facts;
   ShardTables tables;
@@ -84,9 +81,9 @@ struct KvMachine::Impl {
   Removals removals{};
   txn::ShardState transactions{};
 
-  // Copies as of the last write, because the buffer may hand on in the middle of an Apply.
+  // Copies as of the last write, because an Apply that fails has changed the tables.
   SessionHeaders unwritten_headers{};
-  const RowBuffer* buffer = nullptr;  // the engine, once the summary rows are deferred
+  bool defers_summary = false;
   bool summary_unwritten = false;
 
   Depth compacted_depth = 0;  // from format level 4 on
@@ -177,8 +174,11 @@ Result<std::unique_ptr<KvMachine>> KvMachine::OpenWith(const SessionLimits& sess
                                                        const consensus::Config& genesis,
                                                        const HistoryLimits& history,
                                                        ShardId shard) {
+  auto* const pending = dynamic_cast<PendingRows*>(&engine);
+  auto own_rows = pending != nullptr ? nullptr : std::make_unique<PendingRows>(engine);
+  PendingRows& rows = pending != nullptr ? *pending : *own_rows;
   std::unique_ptr<Impl> impl(
-      new Impl{engine, genesis, {}, {sessions, history}, {}, {}, false, shard});
+      new Impl{std::move(own_rows), rows, genesis, {}, {sessions, history}, {}, {}, false, shard});
   if (const Status loaded = impl->Load(); !loaded) return loaded.error();
   return std::unique_ptr<KvMachine>(new KvMachine(std::move(impl)));
 }
@@ -200,20 +200,21 @@ Result<std::vector<AppliedSlot>> KvMachine::Apply(
     if (!slot) return slot.error();
     applied.push_back(std::move(*slot));
   }
-  RowBatch batch = apply.TakeBatch();
-  if (!impl_->buffer) {
+  apply.Finish();
+  RowBatch batch;
+  if (!impl_->defers_summary) {
     impl_->tables.sessions.TakeHeaders(impl_->unwritten_headers);
     AddSummaryRows(apply.facts(), impl_->unwritten_headers, batch);
   }
   const bool has_split = impl_->facts.split.range != apply.facts().split.range;
   // A backup's cut sees no deferred row, and must know that it has to restore the earlier range.
   if (has_split && !DECREE_BUG(CUT_MISSES_SPLIT)) batch.push_back(FactsRow(apply.facts()));
-  const Status written = impl_->engine.Write(std::move(batch));
+  const Status written = apply.Commit(batch);
   if (!written) return written.error();
   impl_->facts = apply.facts();
   impl_->compacted_depth = apply.compacted_depth().value_or(impl_->compacted_depth);
   impl_->tables.sessions.TakeHeaders(impl_->unwritten_headers);
-  impl_->summary_unwritten = impl_->buffer;
+  impl_->summary_unwritten = impl_->defers_summary;
   if (const std::optional<WallMs> from = BeginExpirySearch()) {
     impl_->key_expiry.EndSearch(
         FindExpiry(*impl_->engine.View(), *from, ReadMode::kNonBlocking, impl_->facts.hidden()));
@@ -227,10 +228,10 @@ Result<std::vector<AppliedSlot>> KvMachine::Apply(
   return applied;
 }
 
-void KvMachine::DeferSummaryRows(RowBuffer& buffer) {
-  DECREE_CHECK(&buffer == &impl_->engine);
-  impl_->buffer = &buffer;
-  buffer.DeferRows([impl = impl_.get()](RowBatch& batch) {
+void KvMachine::DeferSummaryRows() {
+  DECREE_CHECK(!impl_->own_rows);
+  impl_->defers_summary = true;
+  impl_->engine.DeferRows([impl = impl_.get()](RowBatch& batch) {
     if (!std::exchange(impl->summary_unwritten, false)) return;
     AddSummaryRows(impl->facts, impl->unwritten_headers, batch);
   });
@@ -282,15 +283,38 @@ void KvMachine::OnPrefetched(const RangeRead& read, RangeRows rows) {
 }
 
 Result<RowHead> KvMachine::TryHead(std::string_view key) const {
-  if (const RowHead* known = impl_->heads.Find(key)) return *known;
+  if (const std::optional<RowHead> known = impl_->heads.Find(key)) return *known;
   return HeadOf(impl_->engine.TryGet(DataKey(key)));
+}
+
+std::vector<std::optional<RowHead>> KvMachine::TryHeads(std::span<const KeyAccess> keys) {
+  std::vector<std::optional<RowHead>> heads(keys.size());
+  std::vector<std::string> row_keys;
+  std::vector<std::size_t> places;
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    if (keys[i].needs_value || (heads[i] = impl_->heads.Find(keys[i].key))) continue;
+    row_keys.push_back(DataKey(keys[i].key));
+    places.push_back(i);
+  }
+  TryReadHeads(impl_->engine, row_keys, [&](std::size_t index, const RowHead& head) {
+    const KeyAccess& access = keys[places[index]];
+    heads[places[index]] = head;
+    if (!access.writes && !impl_->behind) impl_->heads.Remember(access.key, head);
+  });
+  return heads;
 }
 
 RangeHeads& KvMachine::ranges() { return impl_->heads.ranges(); }
 
 void KvMachine::VerifyHeads() { impl_->verify_heads = true; }
 
-void KvMachine::LimitHeads(std::size_t bytes) { impl_->heads.SetLimit(bytes); }
+void KvMachine::UseHeadBudget(std::shared_ptr<HeadBudget> budget) {
+  impl_->heads.UseBudget(std::move(budget));
+}
+
+void KvMachine::SetLeader(bool leader) { impl_->heads.SetLeader(leader); }
+
+void KvMachine::TrimHeads() { impl_->heads.Trim(); }
 
 const Removals& KvMachine::removals() const { return impl_->removals; }
 
@@ -311,21 +335,17 @@ Status KvMachine::SetCompactedDepth(Depth depth) {
   return written;
 }
 
-void KvMachine::Rest() { impl_->heads.Reset(impl_->facts.applied); }
+void KvMachine::Rest() { impl_->heads.Rest(impl_->facts.applied); }
 
 const MachineFacts& KvMachine::facts() const { return impl_->facts; }
 
 const txn::ShardState& KvMachine::transactions() const { return impl_->transactions; }
 
 Result<ReadResult> KvMachine::Read(const ReadRequest& request, ReadMode mode) const {
-  return ToReadResult(impl_->GetForClient(DataKey(request.key), mode), impl_->facts.time());
+  return ToReadResult(impl_->engine.GetCached(DataKey(request.key), mode), impl_->facts.time());
 }
 
 WallMs KvMachine::FirstExpiry() const { return impl_->key_expiry.value(); }
-
-WallMs KvMachine::CurrentUntil() const {
-  return std::max(impl_->key_expiry.value(), impl_->facts.time_ms + kMaxTimeLagMs);
-}
 
 Result<WatchResult> KvMachine::Watch(const WatchRequest& request, std::uint64_t* read_bytes,
                                      WallMs closed_ms) const {

@@ -13,6 +13,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -32,7 +33,8 @@
 
 namespace decree::store {
 
-class RowBuffer;
+class HeadBudget;
+class PendingRows;
 
 inline constexpr std::size_t kPurgedKeysPerSlot = 512;  // bounds the work of one batch
 // Reads may judge expiry by a batch of this age. Where keys expire all the time, the leader's own
@@ -128,8 +130,8 @@ class KvMachine : public StateMachine {
       const std::vector<consensus::ChosenDecree>& decrees) override;
   const MachineFacts& facts() const override;
   // From now on the facts and the session headers become rows only when the engine, which must be
-  // this buffer, hands on. It must not do so once the machine is gone. Reads use its cache.
-  void DeferSummaryRows(RowBuffer& buffer);
+  // a PendingRows, asks for them. It must not do so once the machine is gone.
+  void DeferSummaryRows();
   // Nothing is written for a while: it gives back memory that only speed needs.
   void Rest();
 
@@ -139,10 +141,15 @@ class KvMachine : public StateMachine {
   void OnPrefetched(Slot slot, std::string_view key, const StoredRow& row);
   void OnPrefetched(const RangeRead& read, RangeRows rows);
   Result<RowHead> TryHead(std::string_view key) const;  // non-blocking; as of the applied slot
+  // The same for the keys of one command. A head is missing if it needs a blocking read.
+  std::vector<std::optional<RowHead>> TryHeads(std::span<const KeyAccess> keys);
   RangeHeads& ranges();
   // From now on Apply asserts that each cached, prefetched or hinted head equals the stored one.
   void VerifyHeads();
-  void LimitHeads(std::size_t bytes);  // see RowHeads::SetLimit
+  // These three are as in RowHeads.
+  void UseHeadBudget(std::shared_ptr<HeadBudget> budget);
+  void SetLeader(bool leader);
+  void TrimHeads();
   const Removals& removals() const;  // since the machine was opened
   const ShardQuotas& quotas() const;
   const SessionTable& sessions() const;
@@ -160,9 +167,6 @@ class KvMachine : public StateMachine {
   // Reads see everything applied. kNotFound for absent and expired keys.
   Result<ReadResult> Read(const ReadRequest& request, ReadMode mode = ReadMode::kBlocking) const;
   WallMs FirstExpiry() const;  // at or before that of any key; kNoExpiry if none has a TTL
-  // From this replicated time on, a read could find a key that should have expired, unless another
-  // batch is applied first. kNoExpiry: no key has a TTL.
-  WallMs CurrentUntil() const;
   // For those who watch the shard. What it answers is whole only while history() says that the
   // shard is watched. Adds the size of the events that it passed to `read_bytes`. `closed_ms` is
   // as for History::Read.

@@ -64,8 +64,8 @@ void TransactionRows::RemoveDecision(txn::AttemptId id) {
 }
 
 void TransactionRows::SetFences(const std::vector<txn::FenceRecord>& fences) {
-  if (fences.empty()) return rows_.Delete(std::string(kFencesKey));
-  rows_.Put(std::string(kFencesKey), Encode(fences));
+  if (fences.empty()) return rows_.Delete(kFencesKey);
+  rows_.Put(kFencesKey, Encode(fences));
 }
 
 void TransactionRows::KeepResult(txn::AttemptId id, const CommandResult& result,

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "kv/engine/row_overlay.h"
+#include "kv/engine/row_writer.h"
 #include "kv/state/idempotency.h"
 #include "kv/txn/shard_state.h"
 
@@ -20,7 +20,7 @@ Result<txn::ShardState> LoadTransactions(const RowView& view);
 
 class TransactionRows final : public txn::RecordStore {
  public:
-  TransactionRows(RowOverlay& rows, IdempotencyTable& answers, WallMs now)
+  TransactionRows(RowWriter& rows, IdempotencyTable& answers, WallMs now)
       : rows_(rows), answers_(answers), now_(now) {}
 
   void AddIntent(const txn::Intent& intent) override;
@@ -33,7 +33,7 @@ class TransactionRows final : public txn::RecordStore {
   Result<std::optional<CommandResult>> FindResult(txn::AttemptId id) const override;
 
  private:
-  RowOverlay& rows_;
+  RowWriter& rows_;
   IdempotencyTable& answers_;
   WallMs now_;
 };

@@ -20,6 +20,7 @@ NodeCore::NodeCore(NodeConfig config, std::vector<Executor*> workers, Transport&
   impl_ = std::make_shared<Impl>(*workers[kControlWorker]);
   impl_->config = std::move(config);
   impl_->row_cache = std::make_shared<store::RowCache>(impl_->config.memory.row_cache_bytes);
+  impl_->head_budget = std::make_shared<store::HeadBudget>(impl_->config.memory.head_cache_bytes);
   impl_->transport = &transport;
   for (store::Disk* disk : disks) {
     impl_->move_gates[disk];

@@ -88,6 +88,9 @@ class ScriptedCourier : public Courier {
 
   Behaviour on_map;
   Behaviour on_open;  // null: as any call
+  Duration DistanceOf(NodeId node) override { return distances[node]; }
+
+  std::map<NodeId, Duration> distances;
   Behaviour on_call;
   Duration delay = 1ms;
   std::vector<SeenCall> calls;  // all but kGetMap

@@ -121,6 +121,21 @@ TEST_F(CallerTest, FollowsTheLeaderHintAtOnceAndRemembersTheLeader) {
   EXPECT_EQ(courier_.calls.size(), 1u) << "straight to the leader";
 }
 
+TEST_F(CallerTest, ReadsLeaveAFollowerWhoseLeaderIsNearer) {
+  const NodeId follower = Do(GetOperation("k")).node;
+  const NodeId leader{follower.value % 3 + 1};
+  courier_.on_call = [leader](const SeenCall& call) {
+    auto response = Serves(call);
+    if (call.node != leader) response.leader = leader;
+    return response;
+  };
+  Do(GetOperation("k"));
+  EXPECT_EQ(Do(GetOperation("k")).node, follower);
+  courier_.distances[follower] = 1s;
+  Do(GetOperation("k"));
+  EXPECT_EQ(Do(GetOperation("k")).node, leader);
+}
+
 TEST_F(CallerTest, TellsHowOftenItAskedAndHowOftenItWasSentElsewhere) {
   courier_.on_call = [this](const SeenCall& call) {
     if (courier_.calls.size() == 1) {

@@ -50,7 +50,7 @@ TEST(ApplyHashTest, TellsKeysValuesDeletesAndOrderApart) {
                                          {{"a", "b"}, {"a", "c"}},
                                          {{"a", "c"}, {"a", "b"}}};
   std::set<std::uint64_t> hashes;
-  for (const RowBatch& batch : batches) hashes.insert(ExtendApplyHash(1, batch));
+  for (const RowBatch& batch : batches) hashes.insert(ExtendApplyHash(1, ChangesOf(batch)));
   EXPECT_EQ(hashes.size(), batches.size());
 }
 

@@ -65,7 +65,7 @@ TEST(EmptyRangesTest, ASkippingViewShowsTheSameRowsAfterRandomWrites) {
   for (int step = 0; step < 3'000; ++step) {
     RowWrite write{any_key(), std::nullopt};
     if (random.Chance(0.3)) write.value = "value";
-    ranges.OnWrite(write);
+    ranges.OnWrite(write.view());
     ASSERT_TRUE(engine->Write({write}));
     const auto view = engine->View();
     const std::string from = any_key();

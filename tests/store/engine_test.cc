@@ -1,4 +1,4 @@
-// The contract of Engine (kv/engine/engine.h), for every kind of disk, with a RowBuffer and
+// The contract of Engine (kv/engine/engine.h), for every kind of disk, with a PendingRows and
 // without.
 #include "kv/engine/engine.h"
 
@@ -6,7 +6,7 @@
 
 #include <algorithm>
 
-#include "kv/engine/row_buffer.h"
+#include "kv/engine/pending_rows.h"
 #include "tests/store/test_disk.h"
 
 namespace decree::store {
@@ -33,7 +33,7 @@ class EngineTest : public testing::TestWithParam<EngineKind> {
     auto opened = disk_->disk().OpenRows(key_);
     ASSERT_TRUE(opened) << opened.error().ToString();
     engine_ = *std::move(opened);
-    if (GetParam().buffered) engine_ = std::make_unique<RowBuffer>(std::move(engine_), 64 << 10);
+    if (GetParam().buffered) engine_ = std::make_unique<PendingRows>(std::move(engine_), 64 << 10);
   }
   void Crash() {
     disk_->Crash();

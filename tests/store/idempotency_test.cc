@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "kv/engine/pending_rows.h"
 #include "tests/store/machine_fixture.h"
 
 namespace decree::store {
@@ -142,7 +143,8 @@ class IdempotencyTableTest : public testing::Test {
   std::unique_ptr<Engine> engine_ = disk_.OpenRows({ShardId{0}, ReplicaId{1}}).value();
   IdempotencyTable table_{SmallLimits()};
   WallMs now_ = 1;
-  RowOverlay rows_{*engine_};
+  PendingRows pending_{*engine_};
+  RowWriter rows_{pending_};
 };
 
 TEST_F(IdempotencyTableTest, AtTheLimitNewKeysAreTurnedAwayAndNoneIsForgotten) {

@@ -29,12 +29,8 @@ class RocksSmallTablesTest : public testing::Test {
   }
 
   void Write(std::uint64_t key, const std::optional<std::string>& value) {
-    rocksdb::WriteOptions unlogged;
-    unlogged.disableWAL = true;
     const std::string name = std::to_string(key);
-    rocksdb::DB& db = database->db();
-    ASSERT_TRUE((value ? db.Put(unlogged, name, *value) : db.Delete(unlogged, name)).ok());
-    database->CountWritten(name.size() + value.value_or("").size());
+    ASSERT_TRUE(database->Write(ChangesOf({{name, value}})));
     model.erase(name);
     if (value) model.emplace(name, *value);
   }

@@ -6,7 +6,7 @@
 #include <string>
 #include <thread>
 
-#include "kv/engine/row_buffer.h"
+#include "kv/engine/pending_rows.h"
 #include "tests/store/machine_fixture.h"
 #include "tests/support/mem_disk.h"
 
@@ -62,7 +62,7 @@ TEST_F(RowCacheTest, AHotRowOutlastsManyOthersWithinTheCapacity) {
 
 TEST_F(RowCacheTest, AReaderOnAnotherThreadSeesEveryFinishedWrite) {
   MemDisk disk({});
-  RowBuffer rows(disk.OpenRows({ShardId{0}, ReplicaId{1}}).value(), kCapacity);
+  PendingRows rows(disk.OpenRows({ShardId{0}, ReplicaId{1}}).value(), kCapacity);
   const auto cache = std::make_shared<RowCache>(kCapacity);
   rows.UseCache(cache, cache->NewOwner(), false);
   ASSERT_TRUE(rows.Write({{"key", "0"}}));
@@ -80,7 +80,7 @@ TEST_F(RowCacheTest, AReaderOnAnotherThreadSeesEveryFinishedWrite) {
     ASSERT_TRUE(rows.Write({{"key", std::to_string(i)}}));
     written = i;
     read();
-    ASSERT_TRUE(rows.View());  // empties the buffer
+    rows.Flush(nullptr);  // empties the table
     read();
     read();
   }

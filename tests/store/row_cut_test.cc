@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "kv/engine/row_buffer.h"
+#include "kv/engine/pending_rows.h"
 #include "tests/store/test_disk.h"
 #include "tests/support/mem_disk.h"
 
@@ -33,8 +33,8 @@ class RowCutTest : public testing::Test {
   RowCutTest() { EXPECT_TRUE(rows_->Write({{"d1", "a"}, {"d2", "b"}, {"d3", "c"}, {"m", "1"}})); }
 
   MemDisk disk_{MemDiskOptions{}};
-  std::unique_ptr<RowBuffer> rows_ =
-      std::make_unique<RowBuffer>(disk_.OpenRows(Key(0, 1)).value(), 1000);
+  std::unique_ptr<PendingRows> rows_ =
+      std::make_unique<PendingRows>(disk_.OpenRows(Key(0, 1)).value(), 1000);
   UndoRecorder checkpoint_;
 };
 
@@ -78,8 +78,8 @@ TEST_F(RowCutTest, CutsGiveUpRatherThanRememberTooManyKeysTogether) {
   RowCut first(rows_->View(), options);
   RowCut second(rows_->View(), options);
   const RowBatch large{{"d" + std::string(std::size_t{20} << 20, 'k'), ""}};
-  EXPECT_TRUE(first.OnWrite(large));
-  EXPECT_FALSE(second.OnWrite(large));
+  EXPECT_TRUE(first.OnWrite(ChangesOf(large)));
+  EXPECT_FALSE(second.OnWrite(ChangesOf(large)));
   EXPECT_EQ(second.AddUndoFile(checkpoint_).error(), Errc::kUnavailable);
   EXPECT_TRUE(first.AddUndoFile(checkpoint_));
   EXPECT_EQ(*options.memory, 0U);

@@ -10,28 +10,31 @@ namespace {
 
 TEST(RowHeadsTest, TheLastThatWasToldCounts) {
   RowHeads heads;
-  EXPECT_EQ(heads.Find("k"), nullptr);
+  heads.SetLeader(true);
+  EXPECT_EQ(heads.Find("k"), std::nullopt);
   heads.Set("k", {true, 7, 0, 3});
   EXPECT_EQ(heads.Find("k")->version, 7u);
   for (int i = 0; i < 1000; ++i) heads.Set("other" + std::to_string(i), {true, 8, 0, 3});
   heads.BeginSlot(Slot{2}, Slot{1});
-  ASSERT_NE(heads.Find("k"), nullptr) << "among the former ones";
+  ASSERT_NE(heads.Find("k"), std::nullopt);
   heads.Set("k", {});
   EXPECT_FALSE(heads.Find("k")->exists);
 }
 
 TEST(RowHeadsTest, TheyAreBounded) {
   RowHeads heads;
+  heads.UseBudget(std::make_shared<HeadBudget>(100'000));
+  heads.SetLeader(true);
   constexpr int kMany = 10'000;
   for (std::uint64_t i = 0; i < kMany; ++i) {
     heads.BeginSlot(Slot{i + 1}, Slot{i});
     heads.Set(std::string(200, 'k') + std::to_string(i), {true});
   }
   EXPECT_FALSE(heads.KnowsChangesAfter(Slot{kMany - 700}));
-  EXPECT_TRUE(heads.KnowsChangesAfter(Slot{kMany - 300}));
+  EXPECT_TRUE(heads.KnowsChangesAfter(Slot{kMany - 1}));
   int known = 0;
   for (int i = 0; i < kMany; ++i) {
-    known += heads.Find(std::string(200, 'k') + std::to_string(i)) != nullptr;
+    known += heads.Find(std::string(200, 'k') + std::to_string(i)).has_value();
   }
   EXPECT_GT(known, 300);
   EXPECT_LT(known, 700);
@@ -41,14 +44,14 @@ TEST(RowHeadsTest, APrefetchedHeadIsKeptUntilItsSlotIsApplied) {
   RowHeads heads;
   ASSERT_TRUE(heads.BeginPrefetch("k", Slot{5}));
   EXPECT_FALSE(heads.BeginPrefetch("k", Slot{6})) << "it is being read";
-  EXPECT_EQ(heads.Find("k"), nullptr);
+  EXPECT_EQ(heads.Find("k"), std::nullopt);
   heads.FinishPrefetch("k", Slot{5}, {true, 7});
   for (int i = 0; i < 10'000; ++i) heads.Set(std::to_string(i), {});
   heads.ReleasePrefetched(Slot{4});
-  ASSERT_NE(heads.Find("k"), nullptr);
+  ASSERT_NE(heads.Find("k"), std::nullopt);
   EXPECT_EQ(heads.Find("k")->version, 7u);
   heads.ReleasePrefetched(Slot{5});
-  EXPECT_EQ(heads.Find("k"), nullptr);
+  EXPECT_EQ(heads.Find("k"), std::nullopt);
 }
 
 TEST(RowHeadsTest, AReadThatBeganBeforeAChangeIsDropped) {
@@ -57,13 +60,12 @@ TEST(RowHeadsTest, AReadThatBeganBeforeAChangeIsDropped) {
   heads.Set("k", {true, 8});
   heads.FinishPrefetch("k", Slot{5}, {true, 7});
   EXPECT_EQ(heads.Find("k")->version, 8u);
-  for (const Slot slot : {Slot{6}, Slot{7}}) {
-    for (int i = 0; i < 10'000; ++i) heads.Set(std::to_string(i), {});
-    heads.BeginSlot(slot, slot.Prev());
-  }
+  heads.UseBudget(std::make_shared<HeadBudget>(0));
+  heads.BeginSlot(Slot{6}, Slot{5});
   ASSERT_TRUE(heads.BeginPrefetch("k", Slot{9}));
   heads.FinishPrefetch("k", Slot{5}, {true, 7});
-  EXPECT_EQ(heads.Find("k"), nullptr) << "the read of slot 5 is not the one that slot 9 waits for";
+  EXPECT_EQ(heads.Find("k"), std::nullopt)
+      << "the read of slot 5 is not the one that slot 9 waits for";
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "kv/engine/pending_rows.h"
 #include "tests/store/machine_fixture.h"
 
 namespace decree::store {
@@ -162,7 +163,8 @@ class SessionTableTest : public testing::Test {
   SessionTable table_{SmallLimits(), answers_};
   std::uint64_t slot_ = 0;
   WallMs time_ms_ = 1;
-  RowOverlay rows_{*engine_};
+  PendingRows pending_{*engine_};
+  RowWriter rows_{pending_};
 };
 
 TEST_F(SessionTableTest, ClientThatNeverAcknowledgesLosesItsOldestResults) {

@@ -4,7 +4,7 @@
 
 #include "kv/api/limits.h"
 #include "kv/base/random.h"
-#include "kv/engine/row_buffer.h"
+#include "kv/engine/pending_rows.h"
 #include "kv/state/kv_apply.h"
 #include "kv/state/kv_reads.h"
 #include "tests/store/machine_fixture.h"
@@ -275,17 +275,16 @@ TEST_F(StateMachineTest, ReopenedMachineGoesOnWhereTheRowsAre) {
   EXPECT_GT(Do(PutCommand("k2", "v")).version, before.last_version);
 }
 
-// Expiries make the buffer hand on in the middle of a slot, and its limit at the end of one.
 TEST_F(StateMachineTest, DeferredRowsReachTheEngineWithTheSlotThatTheyDescribe) {
   MemDisk disk{MemDiskOptions{}};
   const auto plain_rows = disk.OpenRows(Key(0, 1)).value();
   auto opened = disk.OpenRows(Key(0, 2)).value();
   const Engine& below = *opened;
-  RowBuffer buffer(std::move(opened), 1500);
+  PendingRows buffer(std::move(opened), 800);
   const SessionLimits two_sessions{.sessions = 2};
   const auto plain = KvMachine::OpenWith(two_sessions, *plain_rows, GenesisConfig()).value();
   const auto deferring = KvMachine::OpenWith(two_sessions, buffer, GenesisConfig()).value();
-  deferring->DeferSummaryRows(buffer);
+  deferring->DeferSummaryRows();
   std::vector<std::string> rows_at{""};
   int deferred = 0;
   Random random(1);
@@ -304,6 +303,7 @@ TEST_F(StateMachineTest, DeferredRowsReachTheEngineWithTheSlotThatTheyDescribe) 
     ASSERT_EQ(Dump(*below.View()), rows_at[stored.value]);
   }
   EXPECT_GT(deferred, 150);
+  EXPECT_GT(ReadFacts(below)->value_or(MachineFacts{}).applied, Slot{250});
   EXPECT_EQ(Dump(*buffer.View()), rows_at.back());
 }
 

@@ -2,7 +2,8 @@
 
 #include <utility>
 
-#include "kv/engine/failed_view.h"
+#include "kv/engine/layered_view.h"
+#include "tests/support/failed_view.h"
 #include "tests/support/mem_snapshot.h"
 
 namespace decree::store {
@@ -130,6 +131,21 @@ Status MemEngine::Write(RowBatch&& batch) {
   }
   table_->Write(batch);
   return {};
+}
+
+void MemEngine::WriteInBackground(std::shared_ptr<const RowTable> rows, Done done) {
+  core_->background([core = core_, table = table_, rows = std::move(rows), done = std::move(done)] {
+    if (Dead(*core) || table->closed()) return;
+    std::unique_lock lock(core->mutex);
+    const Status accepted = core->Refused();
+    lock.unlock();
+    RowBatch batch;
+    for (const RowChange& row : rows->Changes()) {
+      batch.push_back({std::string(row.key), *RowAfter(row), row.fresh});
+    }
+    if (accepted) table->Write(batch);
+    done(accepted);
+  });
 }
 
 bool MemEngine::DiskFull() const {

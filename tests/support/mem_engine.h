@@ -81,6 +81,7 @@ class MemEngine : public Engine {
   ~MemEngine() override;
 
   Status Write(RowBatch&& batch) override;
+  void WriteInBackground(std::shared_ptr<const RowTable> rows, Done done) override;
   bool Stalled() const override;
   bool DiskFull() const override;
   Result<std::optional<std::string>> Get(std::string_view key) const override;

@@ -75,8 +75,8 @@ EDGE_LAYERS = {"net", "client", "client_public", "cli", "examples", "rocks", "ma
 EDGE_FILES = ["kv/base/host_process*", "kv/base/newest_value*", "kv/base/process_exit*",
               "kv/base/per_thread*",
               "kv/wal/shard_log*", "kv/wal/log_*", "kv/fs/file_*", "kv/fs/posix_*",
-              "kv/fs/background_pool*", "kv/fs/io_scheduler*", "kv/engine/row_buffer*",
-              "kv/engine/row_cut*", "kv/engine/row_cache*", "kv/engine/empty_ranges.h",
+              "kv/fs/background_pool*", "kv/fs/io_scheduler*", "kv/engine/table_queue*",
+              "kv/engine/row_cut*",
               "kv/fs/pending_operations*"]
 
 # System headers and the layers that may include them (pattern of the header -> layers).

@@ -41,6 +41,7 @@ class FileDisk : public Disk {
   ~FileDisk() override {
     parts_.reserve->AllowWaiting(false);
     parts_.metadata_jobs->Stop();
+    parts_.pools.writes->Stop();
     parts_.pools.reads->Stop();
     parts_.pools.compactions->Stop();
     parts_.pools.repairs->Stop();
@@ -180,6 +181,7 @@ Status OpenLog(const FileDiskOptions& options, bool create, Parts* parts) {
 
 EnginePools MakePools(const FileDiskOptions& options, const Parts& parts) {
   using OnDemand = BackgroundPool::OnDemand;
+  constexpr std::size_t kMaxWriteThreads = 8;  // a replica uses one at a time
   if (options.later) return {std::make_shared<BackgroundPool>(options.later)};
   const auto threads = static_cast<std::size_t>(std::max(1, options.background_threads));
   const auto paced = [&](const char* name, IoPriority priority) {
@@ -196,13 +198,17 @@ EnginePools MakePools(const FileDiskOptions& options, const Parts& parts) {
           paced("decree-paced", IoPriority::kNormal),
           paced("decree-repair", IoPriority::kHigh),
           std::make_shared<BackgroundPool>(
-              OnDemand{1, "decree-remove", parts.scheduler, removal_priority})};
+              OnDemand{1, "decree-remove", parts.scheduler, removal_priority}),
+          std::make_shared<BackgroundPool>(
+              OnDemand{kMaxWriteThreads, "decree-table", {}, {}, PausableScope::Work::kRequests})};
 }
 
 Status OpenParts(const FileDiskOptions& options, Parts* parts) {
   const bool create = parts->identity.fresh;
   const auto shared = MakeShared(options, *parts);
   parts->pools = MakePools(options, *parts);
+  // Starts its first thread. A replica submits one write at a time, so it would never try again.
+  if (!options.later) parts->pools.writes->Submit(nullptr, [] {});
   const std::uint64_t open_files =
       options.open_files != 0 ? options.open_files : OpenFileLimit() / 2;
   parts->rows = std::make_unique<FileDiskRows>(options.path, open_files, shared, parts->pools,

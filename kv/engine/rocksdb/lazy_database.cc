@@ -40,9 +40,8 @@ LazyDatabase::~LazyDatabase() {
 }
 
 LazyDatabase::Layers LazyDatabase::ReadOnlyLayers(std::shared_ptr<RocksDatabase> database) const {
-  using Deletes = SortedRows::Deletes;
-  if (!database) return {nullptr, std::make_shared<const SortedRows>(Deletes::kDrop), nullptr};
-  return {nullptr, std::make_shared<const SortedRows>(Deletes::kKeep),
+  if (!database) return {nullptr, std::make_shared<RowTable>(), nullptr};
+  return {nullptr, std::make_shared<RowTable>(),
           ClosingInBackground(std::move(database), options_.pools.reads)};
 }
 
@@ -52,41 +51,44 @@ LazyDatabase::Layers LazyDatabase::WritableLayers(std::shared_ptr<RocksDatabase>
 }
 
 LazyDatabase::Layers LazyDatabase::layers() const {
-  const std::lock_guard lock(mutex_);
+  const std::shared_lock lock(mutex_);
   return layers_;
 }
 
 LazyDatabase::Layers LazyDatabase::LayersToChange() {
-  const std::lock_guard lock(mutex_);
+  const std::shared_lock lock(mutex_);
   ++changes_;
   return layers_;
 }
 
 std::uint64_t LazyDatabase::UnflushedBytes() const {
-  const std::lock_guard lock(mutex_);
+  const std::shared_lock lock(mutex_);
   return layers_.writable ? layers_.writable->UnflushedBytes() : layers_.changes->bytes();
 }
 
-Status LazyDatabase::Write(RowBatch&& batch) {
-  std::unique_lock lock(mutex_);
-  ++changes_;
+Status LazyDatabase::Write(std::span<const RowChange> changes) {
+  std::unique_lock writing(write_mutex_);
+  std::shared_lock lock(mutex_);
+  if (shut_down_) return Error(Errc::kCancelled, options_.path + ": the database is closed");
   if (failure_) return *failure_;
-  if (const std::shared_ptr<RocksEngine> engine = layers_.writable) {
-    lock.unlock();
-    return engine->Write(std::move(batch));
+  ++changes_;
+  const Layers layers = layers_;
+  lock.unlock();
+  if (layers.writable) return layers.writable->database()->Write(changes);
+  for (RowChange change : changes) {
+    change.fresh = !layers.read_only;
+    layers.changes->Add(change);
   }
-  layers_.changes = std::make_shared<const SortedRows>(layers_.changes->With(std::move(batch)));
-  if (layers_.changes->bytes() >= options_.limits.open_at_bytes && !std::exchange(opening_, true)) {
-    lock.unlock();
+  layers.changes->Publish();
+  writing.unlock();
+  if (layers.changes->bytes() >= options_.limits.open_at_bytes && !opening_.exchange(true))
     OpenInBackground();
-  }
   return {};
 }
 
 void LazyDatabase::OpenInBackground() {
   options_.pools.jobs->Submit(options_.use, [self = shared_from_this()] {
     [[maybe_unused]] const auto reported_by_write = self->OpenForWriting();
-    const std::lock_guard lock(self->mutex_);
     self->opening_ = false;
   });
 }
@@ -112,7 +114,7 @@ Result<std::shared_ptr<RocksEngine>> LazyDatabase::OpenForWriting() {
   const std::lock_guard transition(transition_mutex_);
   Layers before;  // these two may close a database, so they are destroyed without mutex_
   Layers after;
-  std::unique_lock lock(mutex_);
+  std::shared_lock lock(mutex_);
   ++changes_;
   if (!shut_down_ && !failure_ && !layers_.writable) {
     before = layers_;
@@ -123,14 +125,14 @@ Result<std::shared_ptr<RocksEngine>> LazyDatabase::OpenForWriting() {
       options_.shared->OnFailure(opened.error());  // P8
     if (opened) after = WritableLayers(*opened);
     if (!opened && opened.error() == Errc::kCorruption) options_.use->OnReadError(opened.error());
-    lock.lock();
-    if (!opened) {
-      failure_ = opened.error();
-    } else if (!shut_down_) {
-      const Status written = after.writable->Write(layers_.changes->ToBatch());
-      if (written) layers_ = after;
-      if (!written) failure_ = written.error();
+    {
+      const std::lock_guard writing(write_mutex_);
+      const Status filled = opened ? (*opened)->Write(before.changes->Changes()) : opened.error();
+      const std::lock_guard replacing(mutex_);
+      if (filled && !shut_down_) layers_ = after;
+      if (!filled) failure_ = filled.error();
     }
+    lock.lock();
   }
   if (shut_down_) return Error(Errc::kCancelled, options_.path + ": the database is closed");
   if (failure_) return *failure_;
@@ -140,24 +142,23 @@ Result<std::shared_ptr<RocksEngine>> LazyDatabase::OpenForWriting() {
 // The job does not hold this object while it is queued, or removing the replica would wait for the
 // compactions of others.
 void LazyDatabase::CloseIfIdle(std::chrono::nanoseconds now) {
-  std::unique_lock lock(mutex_);
+  std::shared_lock lock(mutex_);
   if (!layers_.writable || closing_) return;
-  if (std::exchange(changes_when_idle_, changes_) != changes_) idle_since_ = now;
+  const std::uint64_t changes = changes_;
+  if (std::exchange(changes_when_idle_, changes) != changes) idle_since_ = now;
   const bool large_flush = layers_.writable->UnflushedBytes() >= options_.limits.open_at_bytes / 4;
   const std::chrono::seconds limit =
       large_flush ? kFlushAndCloseDatabaseAfter : options_.limits.close_after;
   if (now - idle_since_ < limit || layers_.writable->DiskFull()) return;
   closing_ = true;
-  const std::uint64_t changes = changes_;
   lock.unlock();
   options_.pools.compactions->Submit(
       nullptr, [weak = weak_from_this(), use = options_.use, changes] {
         use->JobQueued();
         if (const auto self = weak.lock()) {
           self->Close(changes);
-          const std::lock_guard done(self->mutex_);
-          self->closing_ = false;
           ++self->changes_;  // if it is still open, the next attempt waits again
+          self->closing_ = false;
         }
         use->JobDone();
       });

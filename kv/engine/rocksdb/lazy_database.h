@@ -6,16 +6,19 @@
 // so a lost one is still detected (P9).
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <shared_mutex>
+#include <span>
 #include <string>
 
+#include "kv/engine/layered_view.h"
 #include "kv/engine/rocksdb/file_disk.h"
 #include "kv/engine/rocksdb/rocks_engine.h"
-#include "kv/engine/sorted_rows.h"
 
 namespace decree::store {
 
@@ -38,7 +41,7 @@ class LazyDatabase : public std::enable_shared_from_this<LazyDatabase> {
   // Where the rows are: in `writable`, or else in `changes` on top of `read_only`.
   struct Layers {
     std::shared_ptr<RocksEngine> writable;
-    std::shared_ptr<const SortedRows> changes;
+    std::shared_ptr<RowTable> changes;
     std::shared_ptr<RocksDatabase> read_only;  // null: there is no database
   };
 
@@ -54,7 +57,7 @@ class LazyDatabase : public std::enable_shared_from_this<LazyDatabase> {
   // The same for a caller that may change the database, which postpones closing it.
   Layers LayersToChange();
   std::uint64_t UnflushedBytes() const;
-  Status Write(RowBatch&& batch);
+  Status Write(std::span<const RowChange> changes);
   // Waits for the disk. After kBusy it may be called again; any other error fails all later writes.
   Result<std::shared_ptr<RocksEngine>> OpenForWriting();
   // Call it regularly. It starts a job that closes a database which has not changed for a while.
@@ -70,13 +73,17 @@ class LazyDatabase : public std::enable_shared_from_this<LazyDatabase> {
 
   const Options options_;
   std::mutex transition_mutex_;  // held while the database opens or closes
-  mutable std::mutex mutex_;     // of everything below; never held while waiting for the disk
+  std::mutex write_mutex_;       // held while rows are written, so that the layers stay as they are
+  // Of the next three. Workers and readers share it, so that neither waits for the other. It is
+  // exclusive only to replace them.
+  mutable std::shared_mutex mutex_;
   Layers layers_;
   std::optional<Error> failure_;
   bool shut_down_ = false;
-  bool opening_ = false;       // a job is queued
-  bool closing_ = false;       // likewise
-  std::uint64_t changes_ = 1;  // counts the calls that may have changed the database
+  std::atomic<bool> opening_{false};       // a job is queued
+  std::atomic<bool> closing_{false};       // likewise
+  std::atomic<std::uint64_t> changes_{1};  // counts the calls that may have changed the database
+  // Of CloseIfIdle, which one thread calls at a time.
   std::uint64_t changes_when_idle_ = 0;
   std::chrono::nanoseconds idle_since_{};
 };

@@ -17,14 +17,15 @@ using Layers = LazyDatabase::Layers;
 
 StoredRow GetFrom(const Layers& layers, std::string_view key, ReadMode mode) {
   if (layers.writable) return GetRocksRow(*layers.writable->database(), key, mode);
-  if (const SortedRows::Row* changed = layers.changes->Find(key)) return changed->value;
+  if (const auto change = layers.changes->Find(key, layers.changes->published()))
+    return RowAfter(*change);
   if (!layers.read_only) return std::optional<std::string>();
   return GetRocksRow(*layers.read_only, key, mode);
 }
 
-std::unique_ptr<RowView> ViewOfLayers(const Layers& layers) {
-  if (layers.writable) return layers.writable->View();
-  return ViewOf(layers.changes, layers.read_only ? NewRocksView(layers.read_only) : nullptr);
+std::unique_ptr<RowView> ViewOfChanges(const Layers& layers, RowLayer changes) {
+  auto stored = layers.read_only ? NewRocksView(layers.read_only, /*pinned=*/false) : nullptr;
+  return std::make_unique<LayeredView>(RowLayers{std::move(changes)}, std::move(stored));
 }
 
 class LazyEngine : public Engine {
@@ -38,7 +39,13 @@ class LazyEngine : public Engine {
     database_->Shutdown();
   }
 
-  Status Write(RowBatch&& batch) override { return database_->Write(std::move(batch)); }
+  Status Write(RowBatch&& batch) override { return database_->Write(ChangesOf(batch)); }
+  void WriteInBackground(std::shared_ptr<const RowTable> table, Done done) override {
+    options().pools.writes->Submit(
+        options().use, [database = database_, table = std::move(table), done = std::move(done)] {
+          done(database->Write(table->Changes()));
+        });
+  }
   bool Stalled() const override {
     const Layers layers = database_->layers();
     if (layers.writable) return layers.writable->Stalled();
@@ -55,7 +62,19 @@ class LazyEngine : public Engine {
   StoredRow TryGet(std::string_view key) const override {
     return GetFrom(database_->layers(), key, ReadMode::kNonBlocking);
   }
-  std::unique_ptr<RowView> View() const override { return ViewOfLayers(database_->layers()); }
+  void TryGetMany(std::span<const std::string_view> keys, const KeyVisitor& visit) const override {
+    const Layers layers = database_->layers();
+    layers.writable ? layers.writable->TryGetMany(keys, visit) : Engine::TryGetMany(keys, visit);
+  }
+  std::unique_ptr<RowView> View() const override {
+    const Layers layers = database_->layers();
+    return layers.writable ? layers.writable->View() : ViewOfChanges(layers, {layers.changes});
+  }
+  std::unique_ptr<RowView> UnpinnedView() const override {
+    const Layers layers = database_->layers();
+    if (layers.writable) return layers.writable->UnpinnedView();
+    return ViewOfChanges(layers, {layers.changes});
+  }
 
   void GetInBackground(std::string key, std::function<void(StoredRow)> done) override {
     const Layers layers = database_->layers();
@@ -68,12 +87,14 @@ class LazyEngine : public Engine {
   void ReadInBackground(std::function<void(const RowView&)> job) override {
     const Layers layers = database_->layers();
     if (layers.writable) return layers.writable->ReadInBackground(std::move(job));
-    SubmitRead(layers, [layers, job = std::move(job)] { job(*ViewOfLayers(layers)); });
+    SubmitRead(layers, [layers, changes = RowLayer{layers.changes}, job = std::move(job)] {
+      job(*ViewOfChanges(layers, changes));
+    });
   }
 
   void Flush(Done done) override {
     const Layers layers = database_->LayersToChange();
-    if (layers.read_only && layers.changes->size() == 0) return SucceedLater(std::move(done));
+    if (layers.read_only && layers.changes->bytes() == 0) return SucceedLater(std::move(done));
     OnWritable(layers, &Engine::Flush, std::move(done));
   }
   void Checkpoint(SnapshotDone done) override {

@@ -20,16 +20,17 @@
 #include "kv/engine/rocksdb/rocks_snapshot.h"
 #include "kv/engine/rocksdb/rocks_statics.h"
 #include "kv/engine/rocksdb/rocks_view.h"
+#include "kv/engine/row_table.h"
 
 namespace decree::store {
 namespace {
 
 constexpr std::uint64_t kFewRowsBytes = std::uint64_t{256} << 10;
 
-std::size_t SizeOf(const RowBatch& batch) {
+std::size_t SizeOf(std::span<const RowChange> batch) {
   constexpr std::size_t kAround = 16;
   std::size_t bytes = kAround;
-  for (const RowWrite& row : batch) {
+  for (const RowChange& row : batch) {
     bytes += kAround + row.key.size() + (row.value ? row.value->size() : 0);
   }
   return bytes;
@@ -169,6 +170,21 @@ RocksDatabase::~RocksDatabase() {
   successor_.reset();
   shared_->OnDatabaseClosed();
   use_->DatabaseClosed();
+}
+
+Status RocksDatabase::Write(std::span<const RowChange> changes) {
+  rocksdb::WriteBatch writes(SizeOf(changes));
+  for (const RowChange& write : changes) {
+    const rocksdb::Status status = write.value ? writes.Put(Slice(write.key), Slice(*write.value))
+                                               : writes.Delete(Slice(write.key));
+    if (!status.ok()) return RocksError(status, path_);
+  }
+  rocksdb::WriteOptions options;
+  options.disableWAL = true;
+  const rocksdb::Status written = db_->Write(options, &writes);
+  constexpr std::uint64_t kRowOverhead = 64;  // in a memtable, roughly
+  written_bytes_ += writes.GetDataSize() + changes.size() * kRowOverhead;
+  return Written(written);
 }
 
 int RocksDatabase::Level0TriggerFor(bool checkpoint) {
@@ -331,19 +347,12 @@ RocksEngine::RocksEngine(std::shared_ptr<RocksDatabase> database, EnginePools po
                          std::string staging)
     : database_(std::move(database)), pools_(std::move(pools)), staging_(std::move(staging)) {}
 
-Status RocksEngine::Write(RowBatch&& batch) {
-  rocksdb::WriteBatch writes(SizeOf(batch));
-  for (const RowWrite& write : batch) {
-    const rocksdb::Status status = write.value ? writes.Put(Slice(write.key), Slice(*write.value))
-                                               : writes.Delete(Slice(write.key));
-    if (!status.ok()) return RocksError(status, database_->path());
-  }
-  rocksdb::WriteOptions options;
-  options.disableWAL = true;
-  const rocksdb::Status written = database_->db().Write(options, &writes);
-  constexpr std::uint64_t kRowOverhead = 64;  // in a memtable, roughly
-  database_->CountWritten(writes.GetDataSize() + batch.size() * kRowOverhead);
-  return database_->Written(written);
+void RocksEngine::WriteInBackground(std::shared_ptr<const RowTable> table, Done done) {
+  pools_.writes->Submit(database_->use(),
+                        [database = database_, table = std::move(table), done = std::move(done)] {
+                          if (database->use()->engine_alive())
+                            done(database->Write(table->Changes()));
+                        });
 }
 
 // Asked for every write of a client, and RocksDB's answer takes three properties: a database falls
@@ -366,7 +375,16 @@ StoredRow RocksEngine::TryGet(std::string_view key) const {
   return GetRocksRow(*database_, key, ReadMode::kNonBlocking);
 }
 
+void RocksEngine::TryGetMany(std::span<const std::string_view> keys,
+                             const KeyVisitor& visit) const {
+  TryGetRocksRows(*database_, keys, visit);
+}
+
 std::unique_ptr<RowView> RocksEngine::View() const { return NewRocksView(database_); }
+
+std::unique_ptr<RowView> RocksEngine::UnpinnedView() const {
+  return NewRocksView(database_, /*pinned=*/false);
+}
 
 void RocksEngine::GetInBackground(std::string key, std::function<void(StoredRow)> done) {
   SubmitRead([database = database_, key = std::move(key), done = std::move(done)] {

@@ -33,6 +33,7 @@ class RocksDatabase {
   rocksdb::DB& db() const { return *db_; }
   const std::string& path() const { return path_; }
   const std::shared_ptr<Files>& files() const { return shared_->files(); }
+  Status Write(std::span<const RowChange> changes);
   // Returns when everything written before the call is durable.
   Status Flush(bool for_checkpoint = false);
   // False if a compaction is queued already. Otherwise the caller must arrange for Compact.
@@ -60,7 +61,6 @@ class RocksDatabase {
   // Counted, not asked of RocksDB: what its memtables take is up to chance. What it flushes by
   // itself counts until the next Flush.
   std::uint64_t unflushed_bytes() const { return written_bytes_ - flushed_bytes_; }
-  void CountWritten(std::uint64_t bytes) { written_bytes_ += bytes; }
   // Another number after each flush and each so many bytes written.
   std::uint64_t stage() const { return flushes_ + written_bytes_ / (std::uint64_t{256} << 10); }
   Status Written(const rocksdb::Status& status) const { return shared_->Written(status, path_); }
@@ -107,6 +107,7 @@ struct EnginePools {
   std::shared_ptr<BackgroundPool> repairs = jobs;
   // Paced too. Removing a large replica takes longer than a snapshot's reader waits for a chunk.
   std::shared_ptr<BackgroundPool> removals = jobs;
+  std::shared_ptr<BackgroundPool> writes = jobs;  // of frozen tables, which wait for no flush
 };
 
 class RocksEngine : public Engine {
@@ -114,14 +115,17 @@ class RocksEngine : public Engine {
   // `staging` is a directory for checkpoints on the same file system.
   RocksEngine(std::shared_ptr<RocksDatabase> database, EnginePools pools, std::string staging);
 
-  Status Write(RowBatch&& batch) override;
+  Status Write(RowBatch&& batch) override { return database_->Write(ChangesOf(batch)); }
+  void WriteInBackground(std::shared_ptr<const RowTable> table, Done done) override;
   bool Stalled() const override;
   bool DiskFull() const override { return database_->disk_full(); }
   std::optional<double> GarbageLimit() const override;
   Result<std::optional<std::string>> Get(std::string_view key) const override;
   StoredRow TryGet(std::string_view key) const override;
   void GetInBackground(std::string key, std::function<void(StoredRow)> done) override;
+  void TryGetMany(std::span<const std::string_view> keys, const KeyVisitor& visit) const override;
   std::unique_ptr<RowView> View() const override;
+  std::unique_ptr<RowView> UnpinnedView() const override;
   void ReadInBackground(std::function<void(const RowView&)> job) override;
   void Compact(Done done) override;
   void SetCompactionFilter(std::shared_ptr<const CompactionFilter> filter) override {

@@ -4,6 +4,8 @@
 #include <rocksdb/iterator.h>
 #include <rocksdb/snapshot.h>
 
+#include <algorithm>
+#include <array>
 #include <string>
 #include <utility>
 
@@ -42,9 +44,12 @@ StoredRow GetRow(const RocksDatabase& database, const rocksdb::ReadOptions& opti
 // Pins one moment of the database for a view and its cursors.
 class PinnedMoment {
  public:
-  explicit PinnedMoment(std::shared_ptr<RocksDatabase> database)
-      : database_(std::move(database)), snapshot_(database_->db().GetSnapshot()) {}
-  ~PinnedMoment() { database_->db().ReleaseSnapshot(snapshot_); }
+  PinnedMoment(std::shared_ptr<RocksDatabase> database, bool pinned)
+      : database_(std::move(database)),
+        snapshot_(pinned ? database_->db().GetSnapshot() : nullptr) {}
+  ~PinnedMoment() {
+    if (snapshot_ != nullptr) database_->db().ReleaseSnapshot(snapshot_);
+  }
   PinnedMoment(const PinnedMoment&) = delete;
   PinnedMoment& operator=(const PinnedMoment&) = delete;
   const RocksDatabase& database() const { return *database_; }
@@ -129,8 +134,8 @@ class RocksCursor : public RowCursor {
 
 class RocksView : public RowView {
  public:
-  explicit RocksView(std::shared_ptr<RocksDatabase> database)
-      : moment_(std::make_shared<PinnedMoment>(std::move(database))) {}
+  RocksView(std::shared_ptr<RocksDatabase> database, bool pinned)
+      : moment_(std::make_shared<PinnedMoment>(std::move(database), pinned)) {}
   StoredRow Get(std::string_view key) const override {
     return GetRow(moment_->database(), moment_->options(), key, ReadMode::kBlocking);
   }
@@ -154,8 +159,30 @@ StoredRow GetRocksRow(const RocksDatabase& database, std::string_view key, ReadM
   return GetRow(database, options, key, mode);
 }
 
-std::unique_ptr<RowView> NewRocksView(std::shared_ptr<RocksDatabase> database) {
-  return std::make_unique<RocksView>(std::move(database));
+void TryGetRocksRows(const RocksDatabase& database, std::span<const std::string_view> keys,
+                     const Engine::KeyVisitor& visit) {
+  constexpr std::size_t kKeysAtOnce = 32;  // as in RocksDB; it bounds the values in memory
+  rocksdb::ReadOptions options;
+  options.ignore_range_deletions = true;
+  for (std::size_t first = 0; first < keys.size(); first += kKeysAtOnce) {
+    if (database.opens_blob_file()) return;
+    const std::size_t count = std::min(kKeysAtOnce, keys.size() - first);
+    std::array<rocksdb::Slice, kKeysAtOnce> slices;
+    std::array<rocksdb::PinnableSlice, kKeysAtOnce> values;
+    std::array<rocksdb::Status, kKeysAtOnce> statuses;
+    for (std::size_t i = 0; i < count; ++i) slices[i] = Slice(keys[first + i]);
+    const NonBlockingScope scope(true);
+    database.db().MultiGet(options, database.db().DefaultColumnFamily(), count, slices.data(),
+                           values.data(), statuses.data());
+    for (std::size_t i = 0; i < count && !scope.refused(); ++i) {
+      if (statuses[i].ok()) visit(first + i, values[i].ToStringView());
+      if (statuses[i].IsNotFound()) visit(first + i, std::nullopt);
+    }
+  }
+}
+
+std::unique_ptr<RowView> NewRocksView(std::shared_ptr<RocksDatabase> database, bool pinned) {
+  return std::make_unique<RocksView>(std::move(database), pinned);
 }
 
 }  // namespace decree::store

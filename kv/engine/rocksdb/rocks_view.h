@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <span>
 #include <string_view>
 
 #include "kv/engine/engine.h"
@@ -11,7 +12,9 @@ namespace decree::store {
 class RocksDatabase;
 
 StoredRow GetRocksRow(const RocksDatabase& database, std::string_view key, ReadMode mode);
-// The view and its cursors keep the database open.
-std::unique_ptr<RowView> NewRocksView(std::shared_ptr<RocksDatabase> database);
+void TryGetRocksRows(const RocksDatabase& database, std::span<const std::string_view> keys,
+                     const Engine::KeyVisitor& visit);
+// The view and its cursors keep the database open. For `pinned`, see Engine::UnpinnedView.
+std::unique_ptr<RowView> NewRocksView(std::shared_ptr<RocksDatabase> database, bool pinned = true);
 
 }  // namespace decree::store

@@ -72,8 +72,9 @@ class IdempotencyKey {
       const Text& text) {  // NOLINT: implicit on purpose, for designated initialisers
     Set(text);
   }
-  IdempotencyKey(const IdempotencyKey& other) { Set(other.view()); }  // copies what is used of it
-  IdempotencyKey& operator=(const IdempotencyKey& other) {            // so does this
+  // These copy what is used of it. A growing WriteBatch moves its values only if they cannot throw.
+  IdempotencyKey(const IdempotencyKey& other) noexcept { Set(other.view()); }
+  IdempotencyKey& operator=(const IdempotencyKey& other) noexcept {
     Set(other.view());
     return *this;
   }

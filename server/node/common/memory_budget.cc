@@ -5,7 +5,7 @@
 // - batches across shards that get large values, below format level 3;
 // - a backup, for which each worker remembers up to 32 MiB of recently written keys;
 // - several stalled peers at once, each with its own queue;
-// - many busy replicas, each with its sessions and about 200 KiB of recently written keys.
+// - many busy replicas, each with its sessions and the keys of its writes in flight.
 #include "server/node/common/memory_budget.h"
 
 #include <algorithm>
@@ -39,7 +39,9 @@ MemoryBudget SharesOf(const MemorySettings& settings) {
   const std::uint64_t cache = 95 * percent - unflushed - budget.retained_log_bytes -
                               budget.request_bytes - budget.peer_queue_bytes;
   budget.row_cache_bytes = std::min(cache / 4, kMaxRowCacheBytes);
-  budget.block_cache_bytes = (cache - budget.row_cache_bytes) / settings.disks;
+  budget.head_cache_bytes = cache / 5;
+  budget.block_cache_bytes =
+      (cache - budget.row_cache_bytes - budget.head_cache_bytes) / settings.disks;
   budget.write_buffer_bytes = std::max(unflushed / settings.disks, budget.write_buffer_bytes);
   budget.unflushed_bytes = unflushed / settings.workers;
   budget.log_tail_bytes = budget.retained_log_bytes / 4 / settings.workers;

@@ -18,6 +18,7 @@ struct MemoryBudget {
   // ---- per node ----
   std::uint64_t retained_log_bytes = std::uint64_t{256} << 20;  // NodeConfig::kept_log_bytes
   std::uint64_t row_cache_bytes = std::uint64_t{32} << 20;
+  std::uint64_t head_cache_bytes = std::uint64_t{48} << 20;  // store::HeadBudget
   std::uint64_t request_bytes = kUnlimitedBytes;  // large requests and responses in progress
 
   // ---- per disk ----
@@ -38,7 +39,6 @@ struct MemoryBudget {
   std::uint64_t peer_queue_bytes = std::uint64_t{64} << 20;  // unsent consensus messages
 
   // ---- per replica ----
-  std::optional<std::size_t> head_cache_bytes;  // none: store::RowHeads::kDefaultLimit
   // An open replica has a fixed cost, but the number of replicas changes while the node runs. Each
   // one therefore reduces the block cache of its disk and `unflushed_bytes` of its worker.
   std::uint64_t cache_charge_bytes = 0;

@@ -9,6 +9,7 @@
 
 #include "kv/base/client_activity.h"
 #include "kv/engine/row_cache.h"
+#include "kv/state/head_index.h"
 #include "server/node/common/disk_health.h"
 #include "server/node/common/move_gate.h"
 #include "server/node/common/node_config.h"
@@ -40,7 +41,8 @@ struct NodeResources {
   std::atomic<bool> follower_reads{false};  // as the placement leader says; false at a stop
 
   KeptLog kept_log;
-  std::shared_ptr<store::RowCache> row_cache;  // may be null
+  std::shared_ptr<store::RowCache> row_cache;      // may be null
+  std::shared_ptr<store::HeadBudget> head_budget;  // likewise
   // Writes count on followers too, because they share the node's log and threads.
   std::shared_ptr<ClientActivity> clients = std::make_shared<ClientActivity>();
   ClientActivity non_bulk_clients;  // bulk work (kv/api/bulk.h) must not yield to itself

@@ -29,7 +29,7 @@ struct PointRead {
   std::optional<ReadResult> Run(std::string_view key, std::uint64_t hash, bool may_block) const {
     if (!state || !Owns(key, hash)) return std::nullopt;
     const bool strict = consistency == Consistency::kLinearizable;
-    if (strict && !(state->HoldsLease(now) && state->MayRead(key))) return std::nullopt;
+    if (strict && !state->MayAnswer({.key = key}, now)) return std::nullopt;
     const bool time_is_latest = state->IsLatest();
     const auto mode =
         may_block && state->leads ? store::ReadMode::kBlocking : store::ReadMode::kNonBlocking;
@@ -40,7 +40,8 @@ struct PointRead {
     const Result<store::DataRow> row = store::ParseDataValue(*bytes);
     if (!row) return std::nullopt;
     const WallMs expiry = row->expires_at_ms;
-    if (strict && expiry != 0 && !(time_is_latest && state->MayJudgeExpiry(expiry, now)))
+    if (strict && expiry != 0 &&
+        !(time_is_latest && state->MayAnswer({.expires_at_ms = expiry}, now)))
       return std::nullopt;
     if (store::HasExpired(expiry, state->time.now)) return ReadResult();
     bytes->erase(0, bytes->size() - row->value.size());

@@ -15,14 +15,14 @@ void LocalShard::Publish(const ReadState& state) {
   state_.Publish(state);
 }
 
-void LocalShard::Withdraw(const store::RowBuffer& rows) {
+void LocalShard::Withdraw(const store::PendingRows& rows) {
   const ReadState* current = state_.current();
   if (current == nullptr || current->rows != &rows) return;
   state_.Clear();
   depth_ = kMaxDepth + 1;  // its readers would not hear of a later split
 }
 
-bool LocalShard::HasReaders(const store::RowBuffer& rows) const {
+bool LocalShard::HasReaders(const store::PendingRows& rows) const {
   return state_.AnyPinned([&rows](const ReadState& state) { return state.rows == &rows; });
 }
 

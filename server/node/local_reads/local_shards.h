@@ -25,9 +25,9 @@ class alignas(64) LocalShard {
   // ---- the shard's worker ----
   // Of two replicas on this node, the one in the later epoch is read.
   void Publish(const ReadState& state);
-  void Withdraw(const store::RowBuffer& rows);
+  void Withdraw(const store::PendingRows& rows);
   // Withdrawn rows may be destroyed once this is false.
-  bool HasReaders(const store::RowBuffer& rows) const;
+  bool HasReaders(const store::PendingRows& rows) const;
 
   // ---- any thread ----
   bool empty() const { return state_.empty(); }

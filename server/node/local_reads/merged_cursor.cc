@@ -49,7 +49,7 @@ bool MergedCursor::FindSources(const LocalShards& shards, const KeyRange& range)
   for (std::uint64_t hash = has_tag ? HashOfKey(range.prefix) : 0;;) {
     const LocalShard* shard = shards.Locate(hash);
     LocalShard::Pin state = shard != nullptr ? shard->Read() : nullptr;
-    if (!state || (consistency_ != Consistency::kStale && !state->HoldsLease(now_))) return false;
+    if (!state || !MayAnswer(*state, {})) return false;
     const ShardRange owned = shards.RangeOf(*state, hash);
     if (has_tag ? !owned.Contains(hash) : owned.first() != hash) return false;
     Source& source = *sources_.emplace_back(std::make_unique<Source>());
@@ -60,29 +60,38 @@ bool MergedCursor::FindSources(const LocalShards& shards, const KeyRange& range)
   }
 }
 
+bool MergedCursor::MayAnswer(const ReadState& state, const ReadFootprint& read) const {
+  return consistency_ == Consistency::kStale || state.MayAnswer(read, now_);
+}
+
 bool MergedCursor::Open(Source& source, std::size_t rows) const {
-  const std::string& start = order_.reverse ? bounds_.until : bounds_.from;
+  if (bounds_.from >= bounds_.until) return true;
   const ShardRange owned = source.state->range;
   for (int attempt = 1;; ++attempt) {
-    source.empty_ranges = source.state->empty_ranges->CopyAhead(start, order_.reverse, rows + 2);
-    source.view = source.state->rows->ConcurrentView(bounds_.prefix);
+    NewCursor(source, rows);
     if (source.state->IsLatest()) break;
+    source.cursor.reset();
     source.view.reset();
     source.state = source.shard->Read();
     if (attempt == kDirectReadAttempts || !source.state || source.state->range != owned)
       return false;
   }
-  if (bounds_.from >= bounds_.until) return true;
+  source.cursor->Seek(start());
+  return true;
+}
+
+void MergedCursor::NewCursor(Source& source, std::size_t rows) const {
+  const ReadState& state = *source.state;
+  source.empty_ranges = state.empty_ranges->CopyAhead(start(), order_.reverse, rows + 2);
+  source.view = state.rows->UnpinnedView();
   const store::RowView* view = source.view.get();
-  if (source.state->has_foreign_rows) view = &source.own_keys.emplace(*view, owned, 0);
+  if (state.has_foreign_rows) view = &source.own_keys.emplace(*view, state.range, 0);
   if (!source.empty_ranges.empty()) view = &source.skipping.emplace(*view, source.empty_ranges);
   source.cursor = view->NewPrefixCursor({.prefix = bounds_.prefix,
                                          .mode = store::ReadMode::kNonBlocking,
                                          .fill_cache = rows <= store::kShortScanRows,
                                          .reverse = order_.reverse,
                                          .until = bounds_.until});
-  source.cursor->Seek(start);
-  return true;
 }
 
 struct MergedCursor::Follows {
@@ -114,8 +123,8 @@ void MergedCursor::CheckFirstRow() {
   if (!Valid()) return;
   constexpr std::size_t kBytesPerStep = 128;  // which take about as long to read as a step does
   visited_bytes_ += kBytesPerStep + key().size() + row().value.size();
-  failed_ = consistency_ != Consistency::kStale &&
-            !heap_.front()->state->MayJudgeExpiry(row().expires_at_ms, now_);
+  const WallMs expiry = row().expires_at_ms;
+  failed_ = expiry != 0 && !MayAnswer(*heap_.front()->state, {.expires_at_ms = expiry});
 }
 
 void MergedCursor::Next() {
@@ -148,9 +157,7 @@ bool MergedCursor::Finish() {
   if (Valid() && !order_.reverse) covered.end = std::string(key()) + '\0';
   for (const std::unique_ptr<Source>& source : sources_) {
     const ReadState& state = *source->state;
-    if (source->shard->HasSplitSince(state)) return false;
-    if (consistency_ == Consistency::kStale) continue;
-    if (!state.HoldsLease(now_) || !state.MayRead(covered)) return false;
+    if (source->shard->HasSplitSince(state) || !MayAnswer(state, {.range = &covered})) return false;
   }
   if (sources_.size() > 1) SOMETIMES(direct_scan_of_several_shards);
   for (const std::unique_ptr<Source>& source : sources_) {

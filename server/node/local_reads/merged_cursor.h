@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -40,6 +41,9 @@ class MergedCursor {
 
   bool FindSources(const LocalShards& shards, const KeyRange& range);
   bool Open(Source& source, std::size_t rows) const;
+  void NewCursor(Source& source, std::size_t rows) const;
+  const std::string& start() const { return order_.reverse ? bounds_.until : bounds_.from; }
+  bool MayAnswer(const ReadState& state, const ReadFootprint& read) const;
   void Push(Source& source);
   void CheckFirstRow();
 

@@ -14,24 +14,36 @@
 
 #include "kv/base/shard_range.h"
 #include "kv/engine/empty_ranges.h"
-#include "kv/engine/row_buffer.h"
+#include "kv/engine/pending_rows.h"
 #include "server/node/local_reads/write_set.h"
 
 namespace decree::node {
 
+// What a read's answer depends on. The empty one asks only for the lease.
+struct ReadFootprint {
+  std::optional<std::string_view> key = {};
+  const txn::ScanRange* range = nullptr;
+  const txn::AccessSet* access = nullptr;
+  bool last_version = false;  // of the shard, which any slot changes
+  WallMs expires_at_ms = 0;   // of a row that was read; 0: never
+  bool any_expiry = false;    // the rows are not known yet
+};
+
+// Whether a read at `now` may judge this expiry by the replicated time `time_ms`. A key is never
+// hidden by this node's clock, because another's may be behind, and the key would return. The clock
+// only says when the leader has to record a later time first.
+bool IsTimeRecent(WallMs time_ms, WallMs expires_at_ms, std::optional<std::int64_t> clock_base,
+                  Instant now);
+
 struct ReadState {
-  bool HoldsLease(Instant now) const { return now < lease_until; }
-  bool MayRead(std::string_view key) const;
-  bool MayRead(const txn::ScanRange& keys) const;
-  bool MayRead(const txn::AccessSet& access) const;
-  // Whether `time` tells correctly if a row has expired. True for 0, which is no expiry.
-  bool MayJudgeExpiry(WallMs expires_at_ms, Instant now) const;
-  bool MayJudgeAllExpiries(Instant now) const;
+  bool MayAnswer(const ReadFootprint& read, Instant now) const;
+  // Unless this is true, the keys of a footprint do not matter.
+  bool HasWritesInProgress() const { return !unapplied.empty() || !locked.empty(); }
   // Whether the rows are still the ones that this state describes.
   bool IsLatest() const { return rows->version() == rows_version; }
 
   // As of the applied slot. A stale read needs only these.
-  const store::RowBuffer* rows = nullptr;
+  const store::PendingRows* rows = nullptr;
   const store::SharedEmptyRanges* empty_ranges = nullptr;
   std::uint64_t rows_version = 0;
   Epoch epoch;

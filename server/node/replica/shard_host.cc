@@ -24,8 +24,8 @@ Instant OnTickGrid(Instant when) {
 
 // Usually 256 KiB: room for the results that overloaded clients acknowledge late, of which each
 // would cost the engine two more writes. A worker with few replicas gives each up to 1 MiB, because
-// they have all of its requests in flight. More would make handing the rows on a noticeable pause.
-std::uint64_t RowBufferBytes(HostEnv& env) {
+// they have all of its requests in flight.
+std::uint64_t PendingTableBytes(HostEnv& env) {
   return env.config().flush_bytes /
          std::clamp<std::uint64_t>(env.flush_scheduler().replicas(), 4, 16);
 }
@@ -33,7 +33,7 @@ std::uint64_t RowBufferBytes(HostEnv& env) {
 }  // namespace
 
 ShardHost::ShardHost(HostEnv& env, ReplicaDriver& driver, store::Disk& disk, ReplicaKey key,
-                     std::unique_ptr<store::RowBuffer> engine,
+                     std::unique_ptr<store::PendingRows> engine,
                      std::unique_ptr<store::StateMachine> machine,
                      std::unique_ptr<consensus::Replica> replica)
     : driver_(driver),
@@ -68,7 +68,9 @@ ShardHost::ShardHost(HostEnv& env, ReplicaDriver& driver, store::Disk& disk, Rep
       sweeper_(context_, *this, *replica_, *engine_, *machine_, writes_),
       split_compactor_(context_, *this, *replica_, *engine_, kv_),
       recounter_(context_, *this, *replica_, *engine_, *machine_, writes_, split_compactor_) {
-  if (kv_) kv_->DeferSummaryRows(*engine_);
+  if (!kv_) return;
+  kv_->DeferSummaryRows();
+  if (env.head_budget()) kv_->UseHeadBudget(env.head_budget());
 }
 
 ShardHost::~ShardHost() = default;
@@ -77,7 +79,7 @@ Result<ShardHost::Stored> ShardHost::Load(store::Disk& disk, ReplicaKey key,
                                           const consensus::Config& genesis,
                                           const MachineFactory& factory, Rows rows) {
   if (!rows) return rows.error();
-  auto buffer = std::make_unique<store::RowBuffer>(*std::move(rows), 0);  // Open sets the limit
+  auto buffer = std::make_unique<store::PendingRows>(*std::move(rows), 0);  // Open sets the limit
   auto machine = factory(*buffer, genesis);
   if (!machine) return machine.error();
   Result<consensus::Recovered> log = disk.log().Recover(key);
@@ -88,7 +90,7 @@ Result<ShardHost::Stored> ShardHost::Load(store::Disk& disk, ReplicaKey key,
 Result<std::shared_ptr<ShardHost>> ShardHost::Open(HostEnv& env, ReplicaDriver& driver,
                                                    store::Disk& disk, ReplicaKey key,
                                                    Stored stored) {
-  stored.rows->SetLimit(RowBufferBytes(env));
+  stored.rows->SetLimit(PendingTableBytes(env));
   if (const auto& cache = env.row_cache()) {
     const auto owner = DECREE_BUG(CACHE_SURVIVES_SNAPSHOT) ? FlatHash()(key) : cache->NewOwner();
     stored.rows->UseCache(cache, owner, env.config().verify_heads);
@@ -362,7 +364,7 @@ void ShardHost::OnAppliedSlotAdvanced() {
   if (!driving_) Request(&Requests::tick);  // the replica may have output now
   watches_.Serve();
   if (!kv_) driver_.owner().HostChanged(*this);
-  engine_->SetLimit(RowBufferBytes(env()));
+  engine_->SetLimit(PendingTableBytes(env()));
   truncator_.MaybeFlush();
   split_compactor_.Advance();
 }
@@ -370,6 +372,7 @@ void ShardHost::OnAppliedSlotAdvanced() {
 void ShardHost::OnLeadershipChange() {
   state_changed_ = true;
   const bool leads = replica_->role() == consensus::Role::kLeader;
+  if (kv_) kv_->SetLeader(leads);
   if (leads && !leadership_.leads()) {
     ++env().times().elections_won;
     writes_.OnElected();

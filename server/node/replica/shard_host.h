@@ -15,7 +15,7 @@
 #include "kv/api/read_many.h"
 #include "kv/api/rpc.h"
 #include "kv/engine/disk.h"
-#include "kv/engine/row_buffer.h"
+#include "kv/engine/pending_rows.h"
 #include "kv/state/state_machine.h"
 #include "rebalance/move/move.h"
 #include "server/node/replica/context/host_env.h"
@@ -57,7 +57,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
  public:
   using Rows = Result<std::unique_ptr<store::Engine>>;
   struct Stored {
-    std::unique_ptr<store::RowBuffer> rows;
+    std::unique_ptr<store::PendingRows> rows;
     std::unique_ptr<store::StateMachine> machine;
     consensus::Recovered log;
     bool from_snapshot = false;  // the rows have just been installed
@@ -179,6 +179,9 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   std::uint64_t local_reads() const { return publisher_.local_reads(); }
   std::uint64_t direct_reads() const { return publisher_.direct_reads(); }
   rebalance::ReplicaStatus Describe() const;
+  void TrimMemory() {  // regularly, also while it sleeps
+    if (kv_) kv_->TrimHeads();
+  }
   rebalance::LogStatus DescribeLog() { return truncator_.Describe(); }
   RpcResponse Refusal() const { return context_.Refusal(); }
   RpcResponse SplitRefusal() const { return context_.SplitRefusal(); }
@@ -198,7 +201,8 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   };
 
   ShardHost(HostEnv& env, ReplicaDriver& driver, store::Disk& disk, ReplicaKey key,
-            std::unique_ptr<store::RowBuffer> engine, std::unique_ptr<store::StateMachine> machine,
+            std::unique_ptr<store::PendingRows> engine,
+            std::unique_ptr<store::StateMachine> machine,
             std::unique_ptr<consensus::Replica> replica);
 
   HostEnv& env() const { return context_.env(); }
@@ -228,7 +232,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
 
   ReplicaDriver& driver_;
   store::Disk* const disk_;
-  const std::unique_ptr<store::RowBuffer> engine_;
+  const std::unique_ptr<store::PendingRows> engine_;
   const std::unique_ptr<store::StateMachine> machine_;
   store::KvMachine* const kv_;  // machine_, if this is a numbered shard
   const std::unique_ptr<consensus::Replica> replica_;

@@ -21,14 +21,13 @@ constexpr Duration kReaderPollInterval = 2ms;
 // It copies what it needs of the config, because a disk's jobs can outlive the node.
 MachineFactory FactoryOf(ShardId shard, const NodeConfig& config) {
   if (shard == kPlacementShard) return PlacementMachine::Open;
-  return [shard, sessions = config.sessions, history = config.history, verify = config.verify_heads,
-          head_bytes = config.memory.head_cache_bytes](
+  return [shard, sessions = config.sessions, history = config.history,
+          verify = config.verify_heads](
              store::Engine& engine,
              const consensus::Config& genesis) -> Result<std::unique_ptr<store::StateMachine>> {
     auto machine = store::KvMachine::OpenWith(sessions, engine, genesis, history, shard);
     if (!machine) return machine.error();
     if (verify) (*machine)->VerifyHeads();
-    if (head_bytes) (*machine)->LimitHeads(*head_bytes);
     return std::unique_ptr<store::StateMachine>(std::move(*machine));
   };
 }
@@ -54,7 +53,7 @@ class Worker::NodeCourier : public Courier {
     const LocalShard* local = worker_->local_shard(shard);
     const LocalShard::Pin state = local != nullptr ? local->Read() : nullptr;
     const bool may = state && (consistency == Consistency::kStale ||
-                               (!state->leads && state->HoldsLease(worker_->executor().Now())));
+                               (!state->leads && state->MayAnswer({}, worker_->executor().Now())));
     return may ? worker_->node() : NodeId();
   }
   void OnRead(ShardId shard) override {

@@ -13,7 +13,8 @@ TEST(MemoryBudgetTest, TheSharesFillMostOfTheBudgetAndNoMore) {
       const MemoryBudget budget = SplitMemory({MiBToBytes(mib), count, count});
       const std::uint64_t sum = (budget.block_cache_bytes + budget.unflushed_bytes) * count +
                                 budget.retained_log_bytes + budget.request_bytes +
-                                budget.peer_queue_bytes;
+                                budget.peer_queue_bytes + budget.row_cache_bytes +
+                                budget.head_cache_bytes;
       EXPECT_LE(sum, MiBToBytes(mib - 32)) << mib;
       EXPECT_GE(sum, MiBToBytes(mib - 32) / 5 * 4) << mib;
       EXPECT_LE(budget.log_tail_bytes * count, budget.retained_log_bytes / 2) << mib;

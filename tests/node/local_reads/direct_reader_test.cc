@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "consensus/split.h"
-#include "kv/engine/row_buffer.h"
+#include "kv/engine/pending_rows.h"
 #include "tests/node/replica/host_cluster.h"
 #include "tests/store/machine_fixture.h"
 #include "tests/support/direct_page.h"
@@ -133,7 +133,7 @@ class PublishedRowsTest : public testing::Test {
  protected:
   PublishedRowsTest() {
     rows_.UseCache(cache_, cache_->NewOwner(), false);
-    machine_->DeferSummaryRows(rows_);
+    machine_->DeferSummaryRows();
     shards_.Make(1);
   }
   void Apply(const consensus::ChosenDecree& decree) {
@@ -148,7 +148,7 @@ class PublishedRowsTest : public testing::Test {
 
   store::MemDisk disk_{{}};
   const std::shared_ptr<store::RowCache> cache_ = std::make_shared<store::RowCache>(1 << 20);
-  store::RowBuffer rows_{disk_.OpenRows({ShardId{0}, ReplicaId{1}}).value(), 1'000};
+  store::PendingRows rows_{disk_.OpenRows({ShardId{0}, ReplicaId{1}}).value(), 1'000};
   const std::unique_ptr<store::KvMachine> machine_ =
       store::KvMachine::Open(rows_, store::GenesisConfig()).value();
   store::SharedEmptyRanges empty_ranges_;

@@ -57,6 +57,13 @@ TEST_F(FollowerReadTest, AReceivedWriteKeepsOnlyItsOwnKeyFromBeingRead) {
   EXPECT_EQ(holder_.GetDirectly(Key("a")), "2");
 }
 
+TEST_F(FollowerReadTest, AHolderNamesItsLeaderInAnAnswer) {
+  const Pending get = NewPending();
+  holder_.host->Read({Key("a")}, ReplyTo(get));
+  EXPECT_EQ(ValueOf(get->value()), "1");
+  EXPECT_EQ(get->value().leader, cluster_.NodeOf(Leader()).node());
+}
+
 TEST_F(FollowerReadTest, AReceivedInsertStopsTheScansThatReachIt) {
   ReceiveOnly({.key = Key("d"), .value = "1"});
   EXPECT_TRUE(Scans(1));
@@ -214,6 +221,7 @@ class ColdReadRulesTest : public FollowerReadTest, public testing::WithParamInte
     for (const auto& [id, node] : cluster_.nodes()) {
       node->cold = true;
       auto& machine = dynamic_cast<store::KvMachine&>(node->host->machine());
+      machine.SetLeader(false);  // which would keep its heads
       machine.Rest();
       EXPECT_TRUE(store::WouldBlock(machine.TryHead(Key("b"))));
     }

@@ -46,7 +46,7 @@ TEST_F(ShardHostLogTest, WhatIsDurableAsksForNoFlush) {
   const int before = node.background_jobs;
   Put(200, kKiB);
   const int jobs = node.background_jobs - before;
-  EXPECT_LT(jobs, 210) << "a sync for each write, and a flush for each 60";
+  EXPECT_LT(jobs, 210 + 200 / 15) << "a sync for each write, a flush for each 60, a table for 15";
 }
 
 TEST_F(ShardHostLogTest, TheTailIsBoundedByBytes) {

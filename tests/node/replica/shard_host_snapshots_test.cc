@@ -187,6 +187,7 @@ TEST_F(ShardHostSnapshotsTest, AVoterWaitsForSlowChunksAfterALinkToAFollowerBrok
   HostNode& lagging = VoterFallsBehind();
   // The first request is referred to the follower, and the leader serves the second.
   ASSERT_TRUE(cluster_.executor().RunUntil([&] { return source.snapshots_opened == 2; }));
+  cluster_.executor().RunFor(1ms);  // the checkpoint follows the write of the pending rows
   source.background_delay = 3 * source.config_.consensus.election_max + 300ms;
   ASSERT_TRUE(cluster_.executor().RunUntil([&] { return source.snapshots_read > 0; }));
   cluster_.executor().RunFor(10ms);

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "consensus/output.h"
-#include "kv/engine/failed_view.h"
+#include "tests/support/failed_view.h"
 #include "tests/sim/env/libc_ban.h"
 #include "tests/sim/storage/rocks_disk.h"
 #include "tests/sim/storage/sim_disk.h"
@@ -135,6 +135,9 @@ class WatchedEngine : public store::Engine {
   }
 
   Status Write(store::RowBatch&& batch) override { return engine_->Write(std::move(batch)); }
+  void WriteInBackground(std::shared_ptr<const store::RowTable> table, Done done) override {
+    engine_->WriteInBackground(std::move(table), std::move(done));
+  }
   bool Stalled() const override { return *watch_.stalled || engine_->Stalled(); }
   bool DiskFull() const override { return engine_->DiskFull(); }
   std::optional<double> GarbageLimit() const override { return engine_->GarbageLimit(); }

@@ -2,8 +2,8 @@
 
 #include <utility>
 
+#include "kv/engine/layered_view.h"
 #include "kv/engine/row_cut.h"
-#include "kv/engine/sorted_rows.h"
 #include "kv/state/state_machine.h"
 
 namespace decree::sim {
@@ -98,9 +98,9 @@ std::unique_ptr<store::RowView> ShardCopy::Rows() const {
   if (!unpacked) return nullptr;
   store::RowBatch batch;
   for (const auto& [key, value] : *unpacked) batch.push_back({key, *value});
-  const store::SortedRows none(store::SortedRows::Deletes::kDrop);
-  auto checkpoint = std::make_shared<const store::SortedRows>(none.With(std::move(batch)));
-  auto rows = store::Undo(store::ViewOf(checkpoint, nullptr), undo.empty() ? "" : undo.mapped());
+  const store::RowLayers checkpoint{{std::make_shared<store::RowTable>(store::ChangesOf(batch))}};
+  auto rows = store::Undo(std::make_unique<store::LayeredView>(checkpoint, nullptr),
+                          undo.empty() ? "" : undo.mapped());
   const auto facts = rows ? store::ReadFacts(**rows) : rows.error();
   if (facts && *facts && (*facts)->applied >= leader_slot_) return *std::move(rows);
   client_.world().Fail("a backup of shard " + ToString(shard_.id) + " lacks slots of its leader");

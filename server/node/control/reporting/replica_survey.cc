@@ -24,6 +24,7 @@ ReplicaSurvey::Changes ReplicaSurvey::Take(Worker& worker, const LocalShards& sh
       changes.removed.push_back(key);
       continue;
     }
+    host->TrimMemory();
     const ReplicaReport& report = changes.changed.emplace_back(Describe(*host, elapsed));
     const bool alarms = std::ranges::max(report.limits) >= store::kQuotaAlarmPercent;
     const bool used = report.ops_per_s > 0 || report.vitals->writes_per_s > 0;

@@ -49,6 +49,7 @@ class HostEnv {
   }
   KeptLog& kept_log() { return state_.kept_log; }
   const std::shared_ptr<store::RowCache>& row_cache() const { return state_.row_cache; }
+  const std::shared_ptr<store::HeadBudget>& head_budget() const { return state_.head_budget; }
   MoveGate& move_gate(const store::Disk& disk) { return state_.move_gates.at(&disk); }
   std::shared_ptr<SpaceLedger> space_ledger(const store::Disk& disk) {
     return state_.space_ledgers.at(&disk);

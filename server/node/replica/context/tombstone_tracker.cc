@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "kv/api/scan_shards.h"
-#include "kv/api/shard_ranges.h"
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/state/kv_rows.h"
@@ -17,10 +16,8 @@ constexpr std::size_t kMaxMeasuredBytes = std::size_t{64} << 20;
 
 }  // namespace
 
-void TombstoneTracker::ScanNow(const ShardRange& own, std::string_view prefix, const Scan& scan) {
-  // Keys with one tag are few and are written together. Other scans would copy rows in vain.
-  const bool has_tag = HashedPart(prefix).size() < prefix.size();
-  const auto view = has_tag ? rows_.PrefixView(store::DataKey(prefix)) : rows_.View();
+void TombstoneTracker::ScanNow(const ShardRange& own, const Scan& scan) {
+  const auto view = rows_.View();
   const store::OwnKeysView own_keys(*view, own, kMaxScanBytes);
   const store::SkippingView skipping(own_keys, ranges_.get());
   scan(skipping);
@@ -41,7 +38,7 @@ void TombstoneTracker::ScanInBackground(const ShardRange& own, std::string_view 
 void TombstoneTracker::Measure(const store::TombstoneRun& run, const ShardRange& own) {
   if (measured_) return;
   // Most replicas never get here, and their writes should cost nothing extra.
-  rows_.Observe([this](const store::RowBatch& batch) { OnWrite(batch); });
+  rows_.Observe([this](std::span<const store::RowChange> batch) { OnWrite(batch); });
   measured_.emplace().Add(run.range);
   auto done = context_.OnWorker([this](const store::KeyRange& empty) {
     DECREE_CHECK(measured_.has_value());
@@ -54,9 +51,9 @@ void TombstoneTracker::Measure(const store::TombstoneRun& run, const ShardRange&
   });
 }
 
-void TombstoneTracker::OnWrite(const store::RowBatch& batch) {
+void TombstoneTracker::OnWrite(std::span<const store::RowChange> batch) {
   ranges_.Update([&](store::EmptyRanges& ranges) {
-    for (const store::RowWrite& write : batch) {
+    for (const store::RowChange& write : batch) {
       ranges.OnWrite(write);
       if (measured_ && !DECREE_BUG(LATE_RANGE_TRUSTED)) measured_->OnWrite(write);
     }

@@ -30,7 +30,7 @@ Result<std::string> EncodeResult(const Result<T>& result) {
   return Encode(*result);
 }
 
-auto NonBlockingGet(const store::RowBuffer& rows) {
+auto NonBlockingGet(const store::PendingRows& rows) {
   return
       [&rows](std::string_view key) { return rows.GetCached(key, store::ReadMode::kNonBlocking); };
 }
@@ -125,7 +125,7 @@ void ReadExecutor::Scan(std::string_view prefix, Read read, RpcReply&& reply) {
   const auto try_read = [&](const store::RowView& view) {
     body = read(view, store::ReadMode::kNonBlocking);
   };
-  tombstones_.ScanNow(own, prefix, try_read);
+  tombstones_.ScanNow(own, try_read);
   if (!store::WouldBlock(body)) return Answer(std::move(body), reply);
   auto done = Defer(std::move(reply));
   if (!done) return;
@@ -153,6 +153,8 @@ void ReadExecutor::Execute(const ShardScan& scan, RpcReply&& reply) {
 
 void ReadExecutor::Answer(Body body, const RpcReply& reply) const {
   RpcResponse response = context_.AnswerFrame();
+  // Or a caller would stay with a former leader for as long as that holds a read lease.
+  if (context_.follows()) response.leader = context_.Refusal().leader;
   if (body) {
     response.body = *std::move(body);
   } else {

@@ -10,7 +10,7 @@
 #include <string>
 
 #include "kv/api/read_many.h"
-#include "kv/engine/row_buffer.h"
+#include "kv/engine/pending_rows.h"
 #include "kv/state/kv_reads.h"
 #include "kv/state/state_machine.h"
 #include "server/node/replica/context/replica_context.h"
@@ -37,8 +37,8 @@ struct ShardScan {
 class ReadExecutor {
  public:
   // `kv` is null in the placement group, where nothing may be executed.
-  ReadExecutor(const ReplicaContext& context, store::RowBuffer& engine, const store::KvMachine* kv,
-               TombstoneTracker& tombstones)
+  ReadExecutor(const ReplicaContext& context, store::PendingRows& engine,
+               const store::KvMachine* kv, TombstoneTracker& tombstones)
       : context_(context), engine_(engine), tombstones_(tombstones), kv_(kv) {}
   ReadExecutor(const ReadExecutor&) = delete;
   ReadExecutor& operator=(const ReadExecutor&) = delete;
@@ -71,7 +71,7 @@ class ReadExecutor {
   void Finish(std::uint64_t id, Body body);
 
   const ReplicaContext& context_;
-  store::RowBuffer& engine_;
+  store::PendingRows& engine_;
   TombstoneTracker& tombstones_;
   const store::KvMachine* const kv_;
 

@@ -21,7 +21,7 @@ class ReadPublisher {
  public:
   // `kv` is null in the placement group, which publishes nothing.
   ReadPublisher(const ReplicaContext& context, consensus::Replica& replica,
-                const store::RowBuffer& rows, const store::KvMachine* kv,
+                const store::PendingRows& rows, const store::KvMachine* kv,
                 const TombstoneTracker& tombstones, const LeaderClock& clock)
       : context_(context),
         replica_(replica),

@@ -52,14 +52,12 @@ ReadQueue::Query ReadQueue::UnlessSplit(Run run) const {
   };
 }
 
-// Reads never hide a key by the leader's own clock, because the next leader's may be behind, and
-// the key would return. That clock only says when they have to wait for a batch.
 bool ReadQueue::IsCurrent(Instant arrived) {
-  const WallMs until = kv_->CurrentUntil();
-  if (until == store::kNoExpiry || DECREE_BUG(READ_BY_OLD_TIME)) return true;
+  const WallMs first_expiry = kv_->FirstExpiry();
+  if (first_expiry == store::kNoExpiry || DECREE_BUG(READ_BY_OLD_TIME)) return true;
   if (!replica_.ReadyLeader() || !clock_.Start()) return false;
-  const auto waited_ms = static_cast<WallMs>((context_.Now() - arrived) / milliseconds(1));
-  return clock_.Time() < until + waited_ms;
+  clock_.Time();  // which adjusts the base
+  return IsTimeRecent(kv_->facts().time_ms, first_expiry, clock_.Base(), arrived);
 }
 
 template <class Request>
@@ -137,13 +135,17 @@ void ReadQueue::Submit(Consistency consistency, Request&& request, RpcReply&& re
 
 template <class Request>
 bool ReadQueue::MayAnswer(const Request& request, Instant now) const {
-  if (!state_.HoldsLease(now) || (state_.leads && now >= next_round_at_)) return false;
+  if (state_.leads && now >= next_round_at_) return false;
+  const txn::AccessSet access =
+      state_.HasWritesInProgress() ? ReadSetOf(request) : txn::AccessSet();
+  ReadFootprint read{.access = &access, .any_expiry = true};
+  // A part of a read across shards also returns the shard's last version.
   if constexpr (std::is_same_v<Request, txn::ReadBatch>) {
-    // A part of a read across shards also returns the shard's last version, which any slot changes.
-    if (!request.positions.empty() && !state_.unapplied.empty()) return false;
+    read.last_version = !request.positions.empty();
   }
-  if (!state_.MayJudgeAllExpiries(now) && !NeverExpires(request)) return false;
-  return (state_.unapplied.empty() && state_.locked.empty()) || state_.MayRead(ReadSetOf(request));
+  if (state_.MayAnswer(read, now)) return true;
+  read.any_expiry = false;
+  return state_.MayAnswer(read, now) && NeverExpires(request);
 }
 
 void ReadQueue::CountLeasedRead() const {

@@ -134,7 +134,7 @@ void Applier::StartRangeRead(const store::RangeRead& read, Waiting& waiting) {
   using Rows = Result<store::RangeRows>;
   const ShardRange own = kv_->HasForeignRows() ? kv_->facts().split.range : ShardRange();
   Rows at_once;
-  tombstones_.ScanNow(own, read.op.key, [&](const store::RowView& view) {
+  tombstones_.ScanNow(own, [&](const store::RowView& view) {
     at_once = store::ReadRange(view, read, store::ReadMode::kNonBlocking);
   });
   if (at_once) return kv_->OnPrefetched(read, *std::move(at_once));

@@ -56,14 +56,15 @@ void HintCollector::RefuseUnreadable(WriteQueue& queue) {
 
 void HintCollector::Add(const CommandView& command, std::vector<CheckedRange> ranges) {
   commands_.push_back({machine_.facts().applied, std::move(ranges)});
-  VisitKeys(command, [this](const KeyAccess& access) {
-    ++commands_.back().keys;
-    heads_.emplace_back();
-    if (access.needs_value) return;  // every replica has to read the row
-    const Result<RowHead> head = machine_.TryHead(access.key);
-    if (!head) return ReadInBackground(access.key);
-    heads_.back() = *head;
-  });
+  keys_.clear();
+  VisitKeys(command, [this](const KeyAccess& access) { keys_.push_back(access); });
+  commands_.back().keys = keys_.size();
+  const std::vector<std::optional<RowHead>> heads = machine_.TryHeads(keys_);
+  for (std::size_t i = 0; i < keys_.size(); ++i) {
+    heads_.push_back(heads[i]);
+    // If the value is needed, every replica has to read the row.
+    if (!heads[i] && !keys_[i].needs_value) ReadInBackground(keys_[i].key);
+  }
 }
 
 void HintCollector::ReadInBackground(std::string_view key) {

@@ -22,8 +22,8 @@ namespace decree::node {
 class HintCollector {
  public:
   // `on_read` is called on the worker after each read from disk.
-  HintCollector(const ReplicaContext& context, store::Engine& engine,
-                const store::KvMachine& machine, RangeReader& ranges, std::function<void()> on_read)
+  HintCollector(const ReplicaContext& context, store::Engine& engine, store::KvMachine& machine,
+                RangeReader& ranges, std::function<void()> on_read)
       : context_(context),
         engine_(engine),
         machine_(machine),
@@ -55,12 +55,13 @@ class HintCollector {
 
   const ReplicaContext& context_;
   store::Engine& engine_;
-  const store::KvMachine& machine_;
+  store::KvMachine& machine_;
   RangeReader& ranges_;
   const std::function<void()> on_read_;
 
   std::deque<Entry> commands_;
   std::deque<std::optional<RowHead>> heads_;  // of their keys
+  std::vector<KeyAccess> keys_;               // reused by Add
   // How many of each were popped so far: reads name their place by a number that does not shift.
   std::uint64_t popped_commands_ = 0;
   std::uint64_t popped_heads_ = 0;

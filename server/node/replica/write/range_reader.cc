@@ -66,7 +66,7 @@ std::shared_ptr<const store::RangeRows> RangeReader::TryRead(const txn::RangeChe
   if (const store::KeyHeads* cached = machine_.ranges().FindCached(check)) {
     rows = store::RangeRows{*cached};
   } else {
-    tombstones_.ScanNow(OwnRange(), check.range.prefix, [&](const store::RowView& view) {
+    tombstones_.ScanNow(OwnRange(), [&](const store::RowView& view) {
       rows = store::ReadRange(view, check, machine_.facts().time_ms, store::ReadMode::kNonBlocking);
     });
   }

@@ -1,4 +1,4 @@
-#include "kv/engine/failed_view.h"
+#include "tests/support/failed_view.h"
 
 #include <utility>
 
