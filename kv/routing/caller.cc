@@ -7,6 +7,7 @@
 #include "kv/api/split.h"
 #include "kv/base/bug.h"
 #include "kv/base/mark.h"
+#include "kv/routing/next_server.h"
 #include "kv/routing/verdict.h"
 
 namespace decree {
@@ -274,7 +275,8 @@ void Caller::LearnFrom(const Call& call, NodeId target, const RpcResponse& respo
     LeaderHint& leader = table_.LeaderOf(call.destination.shard);
     const NodeId server = response.served_by ? response.served_by : target;  // it may have relayed
     // A follower may answer a read, and a slow one would keep replacing a newer hint.
-    if (call.Writes() || !leader.node || leader.node == target) leader.node = server;
+    if (call.Writes() || !leader.node || leader.node == target)
+      leader.node = NextServer(courier_, server, call.Writes() ? NodeId() : response.leader);
     if (leader.node == server) (call.Writes() ? leader.wrote_at : leader.read_at) = executor_.Now();
   }
   // The courier's own refusals have no map version.
