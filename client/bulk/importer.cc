@@ -7,6 +7,7 @@
 #include "client/bulk/known_ranges.h"
 #include "kv/api/limits.h"
 #include "kv/api/shard_map.h"
+#include "kv/base/check.h"
 
 namespace decree::bulk {
 namespace {
@@ -17,7 +18,6 @@ constexpr int kTries = 3;
 // A replica applies a batch in one step, during which its worker serves nothing else.
 constexpr std::size_t kImportBatchRecords = 256;
 constexpr std::size_t kImportBatchBytes = std::size_t{128} << 10;  // the last record may exceed it
-constexpr std::size_t kImportBytesInFlight = std::size_t{32} << 20;
 static_assert(kImportBatchRecords <= kMaxBatchOps);
 static_assert(kImportBatchBytes + kImportBatchRecords * kBatchOpOverhead <= kMaxValueBytes,
               "a batch that ends with the largest record fits into a command");
@@ -47,16 +47,16 @@ bool NotTheRecords(const Error& error) {
 void Importer::Put(std::uint64_t line, Record record, ClusterTime time) {
   const std::uint32_t id = LikelyShardOf(record.key, db_, roots_).value;
   const std::size_t bytes = record.key.size() + record.value.size();
+  const std::uint64_t key_hash = Hash64(record.key);
   std::unique_lock lock(mutex_);
   batch_ended_.wait(lock, [&] {
-    return keys_.size() < in_flight_ && bytes_ < kImportBytesInFlight &&
-           keys_.insert(record.key).second;
+    return keys_.size() < in_flight_ && bytes_ < max_bytes_ && keys_.try_emplace(key_hash).second;
   });
-  open_.insert(open_.end(), line);
   last_line_ = line;
   bytes_ += bytes;
   Batch& next = shards_[id].next;
-  next.lines.push_back({line, std::move(record), time});
+  if (next.lines.empty()) open_.insert(open_.end(), line);
+  next.lines.push_back({line, std::move(record), time, key_hash});
   next.bytes += bytes;
   const bool full = next.lines.size() == kImportBatchRecords || next.bytes >= kImportBatchBytes;
   if (!full && shards_[id].writes > 0) return;
@@ -71,14 +71,16 @@ Importer::BatchPtr Importer::TakeNext(std::uint32_t shard) {
   return std::make_shared<const Batch>(std::exchange(shards_[shard].next, {}));
 }
 
-// A single record is a put, whose error does not speak of a batch.
+// A single record is a put, whose error does not speak of a batch. But a put with a condition would
+// not yield to other clients.
 void Importer::Send(const BatchPtr& batch, int tries_left) {
-  const auto done = [this, batch, tries_left, before = written()](const auto& result) {
+  const auto done = [this, batch, tries_left, before = written() + skipped()](const auto& result) {
     // An overloaded cluster may serve newer writes first. While it serves any, no try is used up.
-    const bool overtaken = !result && result.error() == Errc::kBusy && written() > before;
+    const bool overtaken =
+        !result && result.error() == Errc::kBusy && written() + skipped() > before;
     OnResult(batch, tries_left + (overtaken ? 1 : 0), WithoutValue(result));
   };
-  if (batch->lines.size() == 1) {
+  if (batch->lines.size() == 1 && !if_absent_) {
     const Record& record = batch->lines.front().record;
     WriteOptions options = ExpiryOptions(record, batch->lines.front().time);
     options.timeout = timeout_ / kTries;
@@ -86,7 +88,9 @@ void Importer::Send(const BatchPtr& batch, int tries_left) {
   }
   WriteBatch writes;
   for (const Line& line : batch->lines) {
-    writes.Put(line.record.key, line.record.value, ExpiryOptions(line.record, line.time));
+    WriteOptions options = ExpiryOptions(line.record, line.time);
+    options.if_absent = if_absent_;
+    writes.Put(line.record.key, line.record.value, options);
   }
   db_.AsyncBatch(std::move(writes), BatchOptions{timeout_ / kTries}, done);
 }
@@ -97,34 +101,42 @@ void Importer::OnResult(const BatchPtr& batch, int tries_left, const Status& res
     if (tries_left > 0 && !cut_off_) return Send(batch, tries_left - 1);
     cut_off_ = true;
   } else if (batch->lines.size() > 1) {
-    return SendSingly(*batch);
+    constexpr std::size_t kPieces = 8;  // if few keys exist, most records stay in batches
+    const bool exists = result.error() == Errc::kPreconditionFailed;
+    return SendInPieces(*batch, exists ? (batch->lines.size() + kPieces - 1) / kPieces : 1);
   }
   End(*batch, result);
 }
 
 // One bad record fails its whole batch. Alone, the others are written and it gets its own error.
-void Importer::SendSingly(const Batch& batch) {
+void Importer::SendInPieces(const Batch& batch, std::size_t lines_per_piece) {
+  std::vector<Batch> pieces;
+  for (const Line& line : batch.lines) {
+    if (pieces.empty() || pieces.back().lines.size() == lines_per_piece)
+      pieces.push_back({batch.shard, {}, 0});
+    pieces.back().lines.push_back(line);
+    pieces.back().bytes += line.record.key.size() + line.record.value.size();
+  }
   {
     const std::lock_guard lock(mutex_);
-    shards_[batch.shard].writes += batch.lines.size() - 1;
+    shards_[batch.shard].writes += pieces.size() - 1;
+    for (std::size_t i = 1; i < pieces.size(); ++i) open_.insert(pieces[i].lines.front().number);
   }
-  for (const Line& line : batch.lines) {
-    const std::size_t bytes = line.record.key.size() + line.record.value.size();
-    Send(std::make_shared<const Batch>(Batch{batch.shard, {line}, bytes}), kTries - 1);
-  }
+  for (Batch& piece : pieces) Send(std::make_shared<const Batch>(std::move(piece)), kTries - 1);
 }
 
 void Importer::End(const Batch& batch, const Status& result) {
   if (result) {
     written_ += batch.lines.size();
+  } else if (if_absent_ && result.error() == Errc::kPreconditionFailed) {
+    DECREE_CHECK(batch.lines.size() == 1);
+    ++skipped_;
   } else {
     for (const Line& line : batch.lines) Reject(line.number, result.error());
   }
   std::unique_lock lock(mutex_);
-  for (const Line& line : batch.lines) {
-    if (result) open_.erase(line.number);
-    keys_.erase(line.record.key);
-  }
+  open_.erase(open_.find(batch.lines.front().number));
+  for (const Line& line : batch.lines) keys_.erase(line.key_hash);
   bytes_ -= batch.bytes;
   batch_ended_.notify_all();  // with the mutex held: after Drain this object may be gone
   Shard& shard = shards_[batch.shard];
@@ -143,14 +155,14 @@ void Importer::Reject(std::uint64_t line, const Error& error) {
   ++failed_;
   const std::lock_guard lock(mutex_);
   if (first_failure_) first_failure_ = error;
-  open_.insert(line);
+  first_failed_line_ = std::min(first_failed_line_, line);
   last_line_ = std::max(last_line_, line);
   KeepFirst(errors_, unit_ + " " + std::to_string(line) + ": " + error.ToString());
 }
 
 std::uint64_t Importer::done_up_to() const {
   const std::lock_guard lock(mutex_);
-  return open_.empty() ? last_line_ : *open_.begin() - 1;
+  return std::min(first_failed_line_ - 1, open_.empty() ? last_line_ : *open_.begin() - 1);
 }
 
 Status Importer::first_failure() const {

@@ -11,12 +11,12 @@
 #include <mutex>
 #include <set>
 #include <string>
-#include <unordered_set>
 #include <utility>
 #include <vector>
 
 #include "client/bulk/record.h"
 #include "decree/client.h"
+#include "kv/base/flat_map.h"
 
 namespace decree::bulk {
 
@@ -33,6 +33,10 @@ class Importer {
         roots_(shards) {}
   ~Importer() { Drain(); }
 
+  // Call these before the first record.
+  void KeepExistingKeys() { if_absent_ = true; }
+  void ShareMemoryWith(std::size_t importers) { max_bytes_ /= importers; }  // this one included
+
   // Waits while too many are under way, or one of its key: the last line of a key stays. Lines
   // must come in increasing order. `time` is the clock for the record's expiry time.
   void Put(std::uint64_t line, Record record, ClusterTime time = {});
@@ -41,6 +45,7 @@ class Importer {
   void Drain();
 
   std::uint64_t written() const { return written_; }
+  std::uint64_t skipped() const { return skipped_; }  // because their key existed
   std::uint64_t failed() const { return failed_; }
   // A record failed for want of a cluster, after all its tries: the others would fail as slowly.
   bool cut_off() const { return cut_off_; }
@@ -56,6 +61,7 @@ class Importer {
     std::uint64_t number;
     Record record;
     ClusterTime time;
+    std::uint64_t key_hash;
   };
   struct Batch {
     std::uint32_t shard = 0;
@@ -71,7 +77,7 @@ class Importer {
   BatchPtr TakeNext(std::uint32_t shard);  // with the mutex held
   void Send(const BatchPtr& batch, int tries_left);
   void OnResult(const BatchPtr& batch, int tries_left, const Status& result);
-  void SendSingly(const Batch& batch);
+  void SendInPieces(const Batch& batch, std::size_t lines_per_piece);
   void End(const Batch& batch, const Status& result);
 
   Client& db_;
@@ -80,13 +86,17 @@ class Importer {
   const std::string unit_;
   const std::uint32_t roots_;
   std::atomic<std::uint64_t> written_{0};
+  bool if_absent_ = false;
+  std::size_t max_bytes_ = std::size_t{32} << 20;  // under way
+  std::atomic<std::uint64_t> skipped_{0};
   std::atomic<std::uint64_t> failed_{0};
   std::atomic<bool> cut_off_{false};
   mutable std::mutex mutex_;
   std::map<std::uint32_t, Shard> shards_;
-  std::set<std::uint64_t> open_;          // lines under way, and those that failed
-  std::unordered_set<std::string> keys_;  // under way
-  std::size_t bytes_ = 0;                 // of their records
+  std::multiset<std::uint64_t> open_;  // the first line of each batch under way
+  std::uint64_t first_failed_line_ = UINT64_MAX;
+  FlatMap<std::uint64_t, bool> keys_;  // hashes of those under way; a collision only waits
+  std::size_t bytes_ = 0;              // of their records
   std::condition_variable batch_ended_;
   std::uint64_t last_line_ = 0;
   std::vector<std::string> errors_;

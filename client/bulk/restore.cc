@@ -2,14 +2,20 @@
 // with a time to live come last, and each is read back, because some may end meanwhile.
 #include "client/bulk/restore.h"
 
+#include <condition_variable>
 #include <mutex>
+#include <set>
 
+#include "client/bulk/backup_threads.h"
 #include "client/bulk/for_each.h"
 #include "client/bulk/importer.h"
 #include "client/bulk/progress.h"
+#include "client/bulk/start_operation.h"
 #include "client/bulk/window.h"
+#include "client/src/call.h"
 #include "client/src/remote_backend.h"
 #include "decree/backup.h"
+#include "kv/routing/key_scan.h"
 #include "kv/routing/operation.h"
 
 namespace decree::bulk {
@@ -17,6 +23,7 @@ namespace {
 
 constexpr std::size_t kReadsAtOnce = 256;
 constexpr std::size_t kWritesAtOnce = 16'384;
+constexpr std::uint32_t kShardsAtOnce = 16;
 constexpr int kTimeoutsPerRecord = 4;  // for all its tries
 
 std::uint64_t VersionAt(std::uint64_t wall_ms) { return wall_ms * kVersionsPerMs; }
@@ -25,6 +32,42 @@ Error AnotherWriter() {
   return {Errc::kPreconditionFailed,
           "cannot restore: another restore is running, or a client has written to the cluster"};
 }
+
+// Restores that start together all find the cluster empty. Only the one that creates the backup's
+// first key goes on, because a slower one would overwrite what the application writes after the
+// restore. So a shard may claim only if all before it have ended without a record.
+class FirstKeyClaim {
+ public:
+  enum class State : std::uint8_t { kOpen, kWon, kLost };
+
+  explicit FirstKeyClaim(bool won) : state_(won ? State::kWon : State::kOpen) {}
+
+  State state() const { return state_; }
+  // kOpen: it is this shard's turn.
+  State Await(std::uint32_t shard) {
+    if (state_ != State::kOpen) return state_;
+    std::unique_lock lock(mutex_);
+    changed_.wait(lock, [&] { return state_ != State::kOpen || turn_ == shard; });
+    return state_;
+  }
+  void Decide(bool won) {
+    const std::lock_guard lock(mutex_);
+    if (state_ == State::kOpen) state_ = won ? State::kWon : State::kLost;
+    changed_.notify_all();
+  }
+  void OnShardEnded(std::uint32_t shard) {
+    const std::lock_guard lock(mutex_);
+    for (ended_.insert(shard); ended_.erase(turn_) > 0;) ++turn_;
+    changed_.notify_all();
+  }
+
+ private:
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  std::atomic<State> state_;
+  std::uint32_t turn_ = 0;
+  std::set<std::uint32_t> ended_;  // above turn_
+};
 
 class RestoreRun {
  public:
@@ -62,9 +105,16 @@ class RestoreRun {
   std::uint32_t sources() const {
     return static_cast<std::uint32_t>(backup_.manifest().shards.size());
   }
-  Status Visited(bool expiring, const Visit& visit) const;
-  Status Claim(const Record& first);
+  void Show(const PhaseProgress& progress) const;
+  // Counts the finished shards as the phase's progress.
+  Status ForShards(const char* phase, std::uint32_t shards,
+                   const std::function<Status(std::uint32_t shard)>& job) const;
+  Status VisitShard(std::uint32_t shard, bool expiring, const Visit& visit) const;
+  Status Visited(bool expiring, const Visit& visit) const;  // on several threads
+  Status PutFirst(const Record& first);
   Status Write(const char* name, bool expiring);
+  Status WriteShard(std::uint32_t shard, bool expiring, FirstKeyClaim& claim,
+                    const std::function<void(std::uint64_t)>& on_read);
   Result<RecordTotals> ReadShard(std::uint32_t shard) const;
   Result<RecordTotals> ReadCluster() const;
   // Asks the cluster for these records; `judge` is called on any thread.
@@ -80,30 +130,49 @@ class RestoreRun {
   bool claimed_;  // no other restore of this backup can begin to write
   RecordTotals lasting_;
   RecordTotals expiring_;
-  std::uint64_t written_ = 0;
-  std::uint64_t expired_ = 0;
+  std::atomic<std::uint64_t> written_{0};
+  std::atomic<std::uint64_t> expired_{0};
+  std::atomic<bool> failed_{false};  // a shard could not be written, so the others stop
+  mutable std::mutex progress_mutex_;
 };
 
+void RestoreRun::Show(const PhaseProgress& progress) const {
+  const std::lock_guard lock(progress_mutex_);
+  progress_(progress);
+}
+
+Status RestoreRun::ForShards(const char* phase, std::uint32_t shards,
+                             const std::function<Status(std::uint32_t)>& job) const {
+  std::uint32_t done = 0;
+  Show({phase, 0, shards});
+  return ForEachShard(shards, kShardsAtOnce, [&](std::uint32_t shard) {
+    Status status = Interrupted() ? GivenUp() : job(shard);
+    const std::lock_guard lock(progress_mutex_);
+    if (status && ++done < shards) progress_({phase, done, shards});
+    return status;
+  });
+}
+
+// The records are compared with the manifest once they are in the cluster.
 Status RestoreRun::Verify() {
-  for (std::uint32_t shard = 0; shard < sources(); ++shard) {
-    if (Interrupted()) return Error(Errc::kCancelled, "interrupted");
-    progress_({"verify", shard, sources()});
-    if (Status whole = backup_.Verify(shard); !whole) return whole;
-  }
-  progress_({"verify", sources(), sources(), true});
+  const auto verify = [this](std::uint32_t shard) { return backup_.VerifyFiles(shard); };
+  if (Status whole = ForShards("verify", sources(), verify); !whole) return whole;
+  Show({"verify", sources(), sources(), true});
   return {};
 }
 
+Status RestoreRun::VisitShard(std::uint32_t shard, bool expiring, const Visit& visit) const {
+  if (expiring && backup_.manifest().shards[shard].expiring.records == 0) return {};
+  Status read = backup_.ForEach(shard, [&](const BackupRecord& record) {
+    const bool wanted = (record.expires_at_ms != 0) == expiring;
+    if (wanted && !Interrupted()) visit(record);
+  });
+  return read && Interrupted() ? GivenUp() : read;
+}
+
 Status RestoreRun::Visited(bool expiring, const Visit& visit) const {
-  for (std::uint32_t shard = 0; shard < sources(); ++shard) {
-    Status read = backup_.ForEach(shard, [&](const BackupRecord& record) {
-      const bool wanted = (record.expires_at_ms != 0) == expiring;
-      if (wanted && !Interrupted()) visit(record);
-    });
-    if (!read) return read;
-    if (Interrupted()) return Error(Errc::kCancelled, "interrupted");
-  }
-  return {};
+  return ForEachShard(sources(), kShardsAtOnce,
+                      [&](std::uint32_t shard) { return VisitShard(shard, expiring, visit); });
 }
 
 Status RestoreRun::LookUp(bool expiring, const Judge& judge) const {
@@ -195,78 +264,98 @@ Status RestoreRun::RemoveExpiring() {
   return {};
 }
 
-// Restores that start together all find the cluster empty. Only the one that creates the first key
-// goes on, because a slower one would overwrite what the application writes after the restore.
-Status RestoreRun::Claim(const Record& first) {
+Status RestoreRun::PutFirst(const Record& first) {
   WriteOptions options;
   options.timeout = kTimeoutsPerRecord * timeout_;
   if (first.expires_at_ms != 0) options.ttl = std::max(RemainingTtl(first, time_), milliseconds(1));
   const auto put = db_.PutIfAbsent(first.key, first.value, options);
   if (!put) return put.error() == Errc::kPreconditionFailed ? AnotherWriter() : put.error();
-  claimed_ = true;
   ++written_;
   return {};
 }
 
 Status RestoreRun::Write(const char* name, bool expiring) {
   const std::uint64_t total = (expiring ? expiring_ : lasting_).records;
-  progress_({name, 0, total, false, 0});
-  Importer importer(db_, shards_, kWritesAtOnce, kTimeoutsPerRecord * timeout_);
+  Show({name, 0, total, false, 0});
   const std::uint64_t written_before = written_;
   std::uint64_t read = 0;
-  Status claim;
-  Status visited = Visited(expiring, [&](const BackupRecord& record) {
-    if (!claim || importer.failed() > 0) return;
-    if (++read % 64 == 0) progress_({name, read, total, false, read});
+  const auto on_read = [&](std::uint64_t records) {
+    const std::lock_guard lock(progress_mutex_);
+    read += records;
+    progress_({name, read, total, false, read});
+  };
+  FirstKeyClaim claim(claimed_);
+  Status written = ForEachShard(sources(), kShardsAtOnce, [&](std::uint32_t shard) {
+    Status status = WriteShard(shard, expiring, claim, on_read);
+    if (!status) {
+      failed_ = true;
+      claim.Decide(false);
+    }
+    claim.OnShardEnded(shard);
+    return status;
+  });
+  if (!written) return written;
+  claimed_ = claim.state() == FirstKeyClaim::State::kWon;
+  Show({name, total, total, true, written_ - written_before});
+  return {};
+}
+
+// The shard that fails first reports why, and the others just stop.
+Status RestoreRun::WriteShard(std::uint32_t shard, bool expiring, FirstKeyClaim& claim,
+                              const std::function<void(std::uint64_t)>& on_read) {
+  constexpr std::uint64_t kRecordsPerProgress = 64;
+  const std::size_t writers = std::min(sources(), kShardsAtOnce);
+  Importer importer(db_, shards_, kWritesAtOnce / writers, kTimeoutsPerRecord * timeout_);
+  importer.ShareMemoryWith(writers);
+  std::uint64_t read = 0;
+  Status first;
+  Status visited = VisitShard(shard, expiring, [&](const BackupRecord& record) {
+    if (importer.failed() > 0) failed_ = true;
+    if (failed_ || !first) return;
+    if (++read % kRecordsPerProgress == 0) on_read(kRecordsPerProgress);
     if (expiring && record.expires_at_ms <= time_.NowMs()) {
       ++expired_;
       return;
     }
     const auto expiry = static_cast<std::int64_t>(record.expires_at_ms);
     Record copy{std::string(record.key), std::string(record.value), expiry};
-    if (claimed_) {
-      importer.Put(read, std::move(copy), time_);
-    } else {
-      claim = Claim(copy);
-    }
+    const FirstKeyClaim::State state = claim.Await(shard);
+    if (state == FirstKeyClaim::State::kWon) importer.Put(read, std::move(copy), time_);
+    if (state != FirstKeyClaim::State::kOpen) return;
+    first = PutFirst(copy);
+    claim.Decide(first.has_value());
   });
   importer.Drain();
   if (!visited) return visited;
-  if (!claim) return claim;
-  if (Status written = importer.first_failure(); !written) return written;
+  if (!first) return first;
   written_ += importer.written();
-  progress_({name, total, total, true, written_ - written_before});
-  return {};
+  return importer.first_failure();
 }
 
+// The nodes count and digest the records, so that none crosses the network again.
 Result<RecordTotals> RestoreRun::ReadShard(std::uint32_t shard) const {
-  RecordTotals totals;
-  ScanOptions options;
-  options.limit = 500;
-  options.read.timeout = timeout_;
-  while (true) {
-    auto page = db_.ScanShard(shard, options);
-    if (!page) return page.error();
-    for (const Row& row : page->rows) totals.Add(row.key, row.value);
-    if (page->complete) return totals;
-    if (Interrupted()) return Error(Errc::kCancelled, "interrupted");
-    if (page->rows.empty()) {
-      return Error(Errc::kCorruption,
-                   "the scan of shard " + std::to_string(shard) + " ended early");
-    }
-    options.after = page->rows.back().key;
+  KeyRange range{.limit = kMaxScanRows, .shard = ShardId{shard}, .with_sum = true};
+  auto count = StartOperation(db_, ToOperation(std::move(range), timeout_, OperationKind::kCount));
+  while (count.wait_for(milliseconds(100)) != std::future_status::ready) {
+    if (Interrupted()) return GivenUp();
   }
+  const OperationResult found = count.get();
+  if (found.code != Errc::kOk) return detail::ToError(found);
+  return RecordTotals{found.count, found.sum.high, found.sum.low};
 }
 
 Result<RecordTotals> RestoreRun::ReadCluster() const {
-  RecordTotals found;
-  for (std::uint32_t shard = 0; shard < shards_; ++shard) {
-    progress_({"compare", shard, shards_});
+  std::vector<RecordTotals> by_shard(shards_);
+  const Status read = ForShards("compare", shards_, [&](std::uint32_t shard) -> Status {
     const auto totals = ReadShard(shard);
     if (!totals) return totals.error();
-    found.Add(*totals);
-  }
-  progress_({"compare", shards_, shards_, true, found.records});
+    by_shard[shard] = *totals;
+    return {};
+  });
+  if (!read) return read.error();
+  RecordTotals found;
+  for (const RecordTotals& totals : by_shard) found.Add(totals);
+  Show({"compare", shards_, shards_, true, found.records});
   return found;
 }
 

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "kv/api/command.h"
+#include "kv/api/record_sum.h"
 #include "kv/base/ids.h"
 #include "kv/base/shard_range.h"
 
@@ -67,10 +68,12 @@ struct ScanShardsRequest {
   bool reverse = false;               // from `end` down to `start`
   bool count_only = false;            // the pages have no rows, and the node chooses their length
   TrailingVector<Depth> depths = {};  // of each shard; empty: none has split
+  // A count also sums the records. It needs `depths`. Releases before 0.6.0 refuse the request.
+  Trailing<bool> with_sum = {};
 
   Depth DepthAt(std::size_t index) const { return depths.empty() ? 0 : depths[index]; }
   DECREE_FIELDS(shards, prefix, start, end, max_rows, max_rows_per_shard, max_bytes, keys_only,
-                consistency, reverse, count_only, depths)
+                consistency, reverse, count_only, depths, with_sum)
 };
 
 // A shard's rows from its start up to `next`, all from one view.
@@ -81,6 +84,7 @@ struct ShardPage {
   NodeId leader;                    // as in RpcResponse
   Epoch epoch;
   std::uint64_t count = 0;  // instead of the rows, if only that was requested
+  RecordSum sum = {};       // of the counted records; it travels in the ScanShardsResult
   DECREE_FIELDS(rows, next, code, leader, epoch, count)
 };
 
@@ -88,7 +92,8 @@ struct ScanShardsResult {
   std::vector<ShardPage> pages;  // in the order of the request
   // ScanRow::expires_at_ms of all rows, page by page; zeros at the end are left out.
   std::vector<WallMs> expiries;
-  DECREE_FIELDS(pages, expiries)
+  Trailing<RecordSum> sum = {};  // of all pages
+  DECREE_FIELDS(pages, expiries, sum)
 
   void PackExpiries() {  // before it is encoded
     for (const ShardPage& page : pages) {

@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "decree/result.h"
 
@@ -43,5 +44,6 @@ FrameState ParseFrame(std::string_view buffer, Frame* frame, std::size_t* consum
 std::size_t FrameBytes(std::string_view buffer);
 
 std::uint64_t Hash64(std::string_view bytes);  // XXH3-64, seed 0
+std::pair<std::uint64_t, std::uint64_t> Hash128(std::string_view bytes);  // XXH3-128: high, low
 
 }  // namespace decree

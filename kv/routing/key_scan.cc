@@ -150,6 +150,8 @@ std::optional<ScanShardsRequest> KeyScan::Next(const Route& route) {
   request.consistency = range_.consistency;
   request.reverse = order_.reverse;
   request.count_only = count_only_;
+  *request.with_sum = range_.with_sum;
+  if (range_.with_sum) request.depths.resize(request.shards.size());
   return request;
 }
 
@@ -162,6 +164,7 @@ Status KeyScan::Take(const ScanShardsRequest& request, ScanShardsResult result) 
                                         " has the wrong number of pages");
   }
   result.UnpackExpiries();
+  sum_.Add(*result.sum);
   bool progress = false;
   for (std::size_t i = 0; i < result.pages.size(); ++i) {
     ShardPage& page = result.pages[i];
@@ -189,6 +192,7 @@ void KeyScan::TakePage(Shard& shard, ShardPage page) {
     if (!order_.KeyPrecedes(row.key, cut_)) break;
     if (count_only_) {
       ++count_;  // Method::kScan cannot count
+      if (range_.with_sum) sum_.Add(RecordSum::Of(row.key, row.value));
     } else {
       Keep(std::move(row));
     }

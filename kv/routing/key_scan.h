@@ -50,6 +50,7 @@ struct KeyRange {
   bool reverse = false;               // descending; `after` is then an upper bound
   std::optional<ShardId> shard = {};  // only the keys of this root, however it has split
   std::vector<ShardId> except = {};   // but not of these parts of it
+  bool with_sum = false;              // of a count: also the RecordSum
 };
 // kInvalidArgument or kTooLarge, naming the field.
 Status CheckLimits(const KeyRange& range);
@@ -84,6 +85,7 @@ class KeyScan {
   bool finished() const { return waiting_.empty() && under_way_ == 0; }
 
   std::uint64_t count() const { return count_; }  // so far, if it only counts
+  const RecordSum& sum() const { return sum_; }
   // Once finished: rows in the order of the scan; complete: nothing follows in the range.
   ScanResult TakeResult();
 
@@ -120,6 +122,7 @@ class KeyScan {
   std::vector<ScanRow> rows_;  // all before the cut: a heap with the last of them on top
   std::size_t bytes_ = 0;
   std::uint64_t count_ = 0;
+  RecordSum sum_;
 };
 
 // The operation that runs the scan in a Router; or, with `kind`, counts or deletes the range.

@@ -6,6 +6,7 @@
 #include "kv/base/check.h"
 #include "kv/base/frame.h"
 #include "kv/base/mark.h"
+#include "kv/routing/next_server.h"
 
 namespace decree {
 namespace {
@@ -66,6 +67,8 @@ void RangeScan::Begin() {
 void RangeScan::OnEnd(OperationResult& result) {
   if (!keys_) return;
   result.count = keys_->count();
+  result.sum = keys_->sum();
+  result.lacks_expiries = per_shard_;
   if (result.code == Errc::kOk) result.scan = keys_->TakeResult();
 }
 
@@ -122,7 +125,8 @@ void RangeScan::OnPages(const ScanShardsRequest& request, bool per_shard,
   }
   if (per_shard) {
     // Only now is it certain that the method was refused, and not the range or the token.
-    if (refused_) per_shard_until_ = runner().executor().Now() + kPerShardScansFor;
+    if (refused_ && !range_->with_sum)
+      per_shard_until_ = runner().executor().Now() + kPerShardScansFor;
     if (request.reverse) return Finish(FailedOperation({Errc::kImpossible, kNoReverseScans}));
     result.scan_shards = ToScanShardsResult(request, std::move(result.scan));
     result.scan_shards.pages.front().epoch = result.epoch;
@@ -147,8 +151,8 @@ void RangeScan::NoteServers(const ScanShardsRequest& request, const OperationRes
     } else if (pages[i].code == Errc::kOk) {
       if (by_leader && i > 0) courier.OnRead(id);
       if (by_leader && result.node != courier.LocalReplica(id, request.consistency)) {
-        leader.node = result.node;
-        leader.read_at = now;
+        leader.node = NextServer(courier, result.node, pages[i].leader);
+        if (leader.node == result.node) leader.read_at = now;
       }
       served_.shard = std::min(served_.shard.value_or(id), id);
       served_.last_shard = std::max(served_.last_shard, id);

@@ -220,7 +220,9 @@ Result<ShardPage> CountPage(const RowView& view, const PageBounds& bounds, WallM
     if (!row) return row.error();
     read_bytes += key.size() + row->value.size();
     if (IsLongScan(++visited, read_bytes) && mode == ReadMode::kNonBlocking) return Errc::kBusy;
-    if (!HasExpired(row->expires_at_ms, now) && !IsForeign(key, bounds)) ++page.count;
+    if (HasExpired(row->expires_at_ms, now) || IsForeign(key, bounds)) continue;
+    ++page.count;
+    if (bounds.with_sum) page.sum.Add(RecordSum::Of(key, row->value));
   }
   if (!cursor->status()) return cursor->status().error();
   return page;

@@ -1,10 +1,9 @@
 #include "server/backup/backup_files.h"
 
-#include <xxhash.h>
-
 #include <algorithm>
 
 #include "kv/api/backup.h"
+#include "kv/api/record_sum.h"
 #include "kv/api/shard_ranges.h"
 #include "kv/base/bug.h"
 #include "kv/base/codec.h"
@@ -19,15 +18,9 @@
 
 namespace decree {
 
-// Its length goes before the key, so that no other record has the same bytes.
 void RecordTotals::Add(std::string_view key, std::string_view value) {
-  std::string bytes;
-  bytes.reserve(key.size() + value.size() + 4);
-  Writer writer(bytes);
-  writer.Sized(key);
-  writer.Raw(value);
-  const XXH128_hash_t hash = XXH3_128bits(bytes.data(), bytes.size());
-  Add(RecordTotals{1, hash.high64, hash.low64});
+  const RecordSum sum = RecordSum::Of(key, value);
+  Add(RecordTotals{1, sum.high, sum.low});
 }
 
 void RecordTotals::Add(const RecordTotals& others) {

@@ -2,6 +2,8 @@
 #include <algorithm>
 
 #include "decree/backup.h"
+#include "kv/api/backup.h"
+#include "kv/engine/row_cut.h"
 #include "kv/fs/posix_file.h"
 #include "server/backup/backup_files.h"
 #include "server/backup/backup_manifest.h"
@@ -67,15 +69,30 @@ Result<Backup> Backup::OpenPartial(const std::string& directory) {
   return Backup(directory, std::move(*manifest));
 }
 
-Status Backup::Verify(std::uint32_t shard) const {
+Status Backup::VerifyFiles(std::uint32_t shard) const {
   if (shard >= manifest_.shards.size()) return NoShard(shard);
+  if (manifest_.gaps.missing.contains(shard)) return {};
+  const std::string place = backup::ShardDirectory(directory_, shard);
+  const auto files = store::SystemFiles();
+  const std::vector<BackupFile>& listed = manifest_.shards[shard].files;
+  for (const BackupFile& file : listed) {
+    if (Status whole = VerifyFile(*files, place, file); !whole) return whole;
+  }
+  // These two change the records by being there, as after one backup was copied over another.
+  for (const std::string name : {store::kUndoFile.data(), kRangeFile}) {
+    if (std::ranges::count(listed, name, &BackupFile::name) > 0) continue;
+    const Result<bool> stray = files->Exists(place + "/" + name);
+    if (!stray) return stray.error();
+    if (*stray) return Error(Errc::kCorruption, place + "/" + name + " is not in the manifest");
+  }
+  return {};
+}
+
+Status Backup::Verify(std::uint32_t shard) const {
+  if (Status whole = VerifyFiles(shard); !whole) return whole;
   if (manifest_.gaps.missing.contains(shard)) return {};
   const BackupShard& wanted = manifest_.shards[shard];
   const std::string place = backup::ShardDirectory(directory_, shard);
-  const auto files = store::SystemFiles();
-  for (const BackupFile& file : wanted.files) {
-    if (Status whole = VerifyFile(*files, place, file); !whole) return whole;
-  }
   const Result<backup::RowsSummary> rows = backup::Summarize(place);
   if (!rows) return rows.error();
   const bool same = rows->slot == wanted.slot && rows->lasting == wanted.lasting &&

@@ -117,6 +117,9 @@ template <class T>
 std::string RandomBytesOf(Random& random) {
   T value{};
   Randomize(random, value);
+  if constexpr (std::is_same_v<T, ScanShardsRequest>) {
+    if (value.depths.empty()) value.with_sum = {};  // it needs them
+  }
   return Encode(value);
 }
 
@@ -179,17 +182,22 @@ TYPED_TEST(MessagesTest, EveryTruncationIsRefused) {
   Random random(1);
   const std::string bytes = RandomBytesOf<TypeParam>(random);
   std::size_t released_size = bytes.size();  // without a TrailingVector it is a whole message too
+  std::size_t later_size = bytes.size();     // with only the first of two trailing fields
   if constexpr (std::is_same_v<TypeParam, CommandResult>) {
     released_size -= Encode(Decode<CommandResult>(bytes).value().values).size();
   } else if constexpr (std::is_same_v<TypeParam, RpcRequest>) {
     released_size -= Encode(Decode<RpcRequest>(bytes).value().depth).size();
   } else if constexpr (std::is_same_v<TypeParam, ScanShardsRequest>) {
-    released_size -= Encode(Decode<ScanShardsRequest>(bytes).value().depths).size();
+    const auto request = Decode<ScanShardsRequest>(bytes).value();
+    later_size -= Encode(request.with_sum).size();
+    released_size = later_size - Encode(request.depths).size();
+  } else if constexpr (std::is_same_v<TypeParam, ScanShardsResult>) {
+    released_size -= Encode(Decode<ScanShardsResult>(bytes).value().sum).size();
   } else if constexpr (std::is_same_v<TypeParam, node::SnapshotOpen>) {
     released_size -= Encode(Decode<node::SnapshotOpen>(bytes).value().child).size();
   }
   for (std::size_t size = 0; size < bytes.size(); ++size) {
-    if (size == released_size) continue;
+    if (size == released_size || size == later_size) continue;
     ASSERT_FALSE(Decode<TypeParam>(std::string_view(bytes).substr(0, size))) << size;
   }
 }

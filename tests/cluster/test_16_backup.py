@@ -80,6 +80,18 @@ def test_the_next_one_shares_files_and_comes_back_as_it_was(cluster):
     _expect_a_flipped_byte_is_found(cluster, cluster.path("backups/second"))
 
 
+def test_a_stray_file_that_would_change_the_records_is_refused(cluster):
+    node, directory = cluster.first(shards=1), cluster.path("backup")
+    node.call("PUT", kv("k"), b"v")
+    take_backup(cluster, directory)
+    with open(os.path.join(directory, "shard-0", "UNDO"), "wb") as stray:
+        stray.write(b"\x02dk\x00")
+    empty = cluster.new_node("--shards", "1").start()
+    done = cluster.cli("restore", directory, node=empty)
+    expect(done.returncode != 0 and b"UNDO is not in the manifest" in done.stderr, f"{done}")
+    expect(_export(cluster, empty) == [], "something was written")
+
+
 def test_a_restore_sets_no_version_and_no_living_cluster_back(cluster):
     node, directory = cluster.first(shards=2), cluster.path("backup")
     tags = [node.call("PUT", kv("k"), value).headers["ETag"] for value in (b"old", b"kept")]

@@ -59,6 +59,23 @@ def test_exports_keep_bytes_and_expiries(cluster):
         expect({row["key"]: row["value"] for row in csv.DictReader(file)} == rows, "gzip differs")
 
 
+def test_an_import_if_absent_leaves_existing_keys_alone(cluster):
+    cluster.first(shards=4)
+    kept = {f"k{i}": "newer" for i in (*range(0, 3000, 97), *range(1000, 1300))}
+    dump = {f"k{i}": "older" for i in range(3000)}
+
+    def lines(records):
+        return "".join(f"{key}\t{value}\n" for key, value in records.items()).encode()
+
+    _ok(cluster, "import", "-", stdin=lines(kept))
+    done = _ok(cluster, "-o", "json", "import", "--if-absent",
+               _write(cluster, "dump.tsv", lines(dump) + b"k1\trepeated\n"))
+    wanted = {"written": len(dump) - len(kept), "failed": 0, "skipped": len(kept) + 1}
+    expect(json.loads(done.stdout) == wanted, f"{done.stdout!r}")
+    rows = map(json.loads, _ok(cluster, "export", "-").stdout.splitlines())
+    expect({row["key"]: row["value"] for row in rows} == dump | kept, "other values")
+
+
 def test_a_compressed_export_resumes_and_replaces_its_target(cluster):
     cluster.first(shards=2)
     _ok(cluster, "import", "-", stdin=gzip.compress(b"".join(b"k%d\tv\n" % i for i in range(99))))

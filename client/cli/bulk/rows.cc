@@ -44,9 +44,17 @@ std::string ToCsvLine(const Record& record) {
          (text ? "," : ",base64");
 }
 
+// Printable ASCII that no format escapes. Without an early exit, the loop is vectorised.
+bool IsPlainText(std::string_view bytes) {
+  unsigned char special = 0;
+  for (const unsigned char c : bytes) special |= (c < 0x20) | (c > 0x7e) | (c == '"') | (c == '\\');
+  return special == 0;
+}
+
 }  // namespace
 
 std::string EscapeTsv(std::string_view bytes) {
+  if (IsPlainText(bytes)) return std::string(bytes);
   std::string text;
   for (const char c : bytes) {
     if (c == '\t') {
@@ -88,6 +96,12 @@ bool LooksLikeFormula(std::string_view cell) {
 std::string ToLine(RecordFormat format, const Record& record) {
   if (format == RecordFormat::kTsv) return EscapeTsv(record.key) + "\t" + EscapeTsv(record.value);
   if (format == RecordFormat::kCsv) return ToCsvLine(record);
+  if (record.expires_at_ms == 0 && IsPlainText(record.key) && IsPlainText(record.value)) {
+    std::string line;
+    line.reserve(record.key.size() + record.value.size() + 24);
+    line.append(R"({"key":")").append(record.key).append(R"(","value":")").append(record.value);
+    return std::move(line.append(R"("})"));
+  }
   json::object object;
   const bool text = IsUtf8(record.key) && IsUtf8(record.value);
   object["key"] = text ? record.key : ToBase64(record.key);

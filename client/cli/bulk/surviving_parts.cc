@@ -2,32 +2,17 @@
 
 #include <algorithm>
 #include <future>
-#include <memory>
 #include <utility>
 
 #include "client/bulk/known_ranges.h"
+#include "client/bulk/start_operation.h"
+#include "client/src/call.h"
 #include "kv/routing/key_scan.h"
 #include "kv/routing/operation.h"
 
 namespace decree::cli {
-namespace {
-
-std::future<OperationResult> StartOperation(const Client& db, Operation operation) {
-  const auto promise = std::make_shared<std::promise<OperationResult>>();
-  std::future<OperationResult> future = promise->get_future();
-  const auto backend = detail::BackendOf(db);
-  backend->Start(backend->NewCall(), std::move(operation),
-                 [promise](OperationResult&& result) { promise->set_value(std::move(result)); });
-  return future;
-}
-
-}  // namespace
 
 bool SurvivingParts::IsLost(ShardId part) const { return std::ranges::count(lost_, part) != 0; }
-
-bool SurvivingParts::IsLost(std::string_view key) const {
-  return IsLost(bulk::LikelyShardOf(key, db_, roots_));
-}
 
 bool SurvivingParts::LeaveOutLost(std::uint32_t root, const std::string& prefix,
                                   std::chrono::milliseconds timeout) {
@@ -40,7 +25,7 @@ bool SurvivingParts::LeaveOutLost(std::uint32_t root, const std::string& prefix,
     probe.scan = {.prefix = prefix, .limit = 1, .consistency = Consistency::kStale};
     probe.consistency = Consistency::kStale;
     probe.depth = part.depth;
-    probes.push_back(StartOperation(db_, std::move(probe)));
+    probes.push_back(bulk::StartOperation(db_, std::move(probe)));
   }
   std::size_t lost = 0;
   for (std::size_t i = 0; i < parts.size(); ++i) {
@@ -52,22 +37,44 @@ bool SurvivingParts::LeaveOutLost(std::uint32_t root, const std::string& prefix,
   return lost > 0 && lost < parts.size();
 }
 
-Result<ScanPage> SurvivingParts::Scan(std::uint32_t root, const ScanOptions& options) const {
+Result<SurvivingParts::Page> SurvivingParts::Scan(std::uint32_t root, const ScanOptions& options,
+                                                  bool with_expiries) const {
   const auto of_root = [&](ShardId part) { return part.value % roots_ == root; };
-  if (std::ranges::none_of(lost_, of_root)) return db_.ScanShard(root, options);
+  ReadOptions read = options.read;
   KeyRange range{.prefix = options.prefix, .after = options.after, .limit = options.limit};
-  range.consistency = Consistency::kStale;
+  if (std::ranges::any_of(lost_, of_root)) {
+    read.consistency = Consistency::kStale;
+    range.except = lost_;
+  }
+  range.consistency = read.consistency;
   range.shard = ShardId{root};
-  range.except = lost_;
   OperationResult result =
-      StartOperation(db_, ToOperation(std::move(range), options.read.timeout)).get();
-  if (result.code != Errc::kOk) return Error(result.code, std::move(result.detail));
-  ScanPage page;
-  page.complete = result.scan.complete;
-  for (ScanRow& row : result.scan.rows) {
-    page.rows.push_back({std::move(row.key), std::move(row.value), Version{row.version}});
+      bulk::StartOperation(db_, ToOperation(std::move(range), read.timeout)).get();
+  if (result.code != Errc::kOk) return detail::ToError(result);
+  Page page{std::move(result.scan.rows), result.scan.complete, {}};
+  if (page.rows.empty()) return page;
+  page.last_key = page.rows.back().key;
+  if (with_expiries && result.lacks_expiries) {
+    if (Status found = LookUpExpiries(page.rows, read); !found) return found.error();
   }
   return page;
+}
+
+Status SurvivingParts::LookUpExpiries(std::vector<ScanRow>& rows, const ReadOptions& read) const {
+  std::vector<std::string> keys;
+  keys.reserve(rows.size());
+  for (const ScanRow& row : rows) keys.push_back(row.key);
+  std::vector<Result<Value>> values = db_.MultiGet(keys, read);
+  rows.clear();
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    Result<Value>& found = values.at(i);
+    if (!found && found.error() == Errc::kNotFound) continue;  // gone since the scan
+    if (!found) return found.error();
+    const auto expiry = found->expires_at.value_or(std::chrono::system_clock::time_point());
+    rows.push_back({std::move(keys[i]), std::move(found->value), found->version.value,
+                    static_cast<WallMs>(expiry.time_since_epoch() / milliseconds(1))});
+  }
+  return {};
 }
 
 ShardGaps SurvivingParts::ById(const ShardGaps& of_roots) const {

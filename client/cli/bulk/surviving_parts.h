@@ -4,31 +4,38 @@
 #include <chrono>
 #include <cstdint>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "decree/backup.h"
 #include "decree/client.h"
+#include "kv/api/command.h"
 #include "kv/api/shard_ranges.h"
 
 namespace decree::cli {
 
 class SurvivingParts {
  public:
+  struct Page {
+    std::vector<ScanRow> rows;
+    bool complete = false;
+    std::string last_key;  // that the scan has passed; empty: none
+  };
+
   SurvivingParts(Client& db, std::uint32_t roots) : db_(db), roots_(roots) {}
 
   // After a stale read of the root has failed. True: more of its parts were found lost, but not
   // all.
   bool LeaveOutLost(std::uint32_t root, const std::string& prefix,
                     std::chrono::milliseconds timeout);
-  bool IsLost(std::string_view key) const;
-  // Client::ScanShard, without the lost parts.
-  Result<ScanPage> Scan(std::uint32_t root, const ScanOptions& options) const;
+  // Client::ScanShard, without the lost parts. Nodes of release 0.1.0 report expiries only for
+  // gets, which then follow.
+  Result<Page> Scan(std::uint32_t root, const ScanOptions& options, bool with_expiries) const;
   // Gaps by root, as gaps by the cluster's shards.
   ShardGaps ById(const ShardGaps& of_roots) const;
 
  private:
   bool IsLost(ShardId part) const;
+  Status LookUpExpiries(std::vector<ScanRow>& rows, const ReadOptions& read) const;
 
   Client& db_;
   std::uint32_t roots_;

@@ -6,10 +6,10 @@
 #include <array>
 #include <filesystem>
 #include <fstream>
-#include <future>
 #include <memory>
 
 #include "client/bulk/for_each.h"
+#include "client/bulk/ordered_jobs.h"
 #include "client/bulk/shard_gaps.h"
 #include "client/cli/bulk/partial_export.h"
 #include "client/cli/bulk/rows.h"
@@ -84,7 +84,7 @@ class ExportRun {
         to_terminal_(to_terminal),
         may_be_stale_(args.stale) {
     options_.prefix = args.prefix;
-    options_.limit = 512;
+    options_.limit = 4096;
     options_.read.timeout = context.patience();
   }
 
@@ -103,12 +103,7 @@ class ExportRun {
     if (format_ == RecordFormat::kCsv && last_.empty()) out_ << kCsvHeader;
     // A bar leaves its line open, so records on the same terminal would run into it.
     Progress progress(context_.err, context_.err_is_terminal && !to_terminal_, "export", *shards);
-    std::uint32_t shard = last_.empty() ? 0 : ShardOf(last_, *shards).value;
-    for (options_.after = last_; shard < *shards; options_.after.clear()) {
-      if (const Status done = Write(shard); !done) return done;
-      progress.Update(++shard, Note());
-    }
-    if (Status done = WriteLookedUp(); !done) return done;
+    if (Status done = WriteShards(progress); !done) return done;
     progress.Finish(*shards, Note());
     if (!gaps_.empty()) {
       context_.err << "decree: warning: this export is partial: " << bulk::DescribeGaps(gaps())
@@ -118,7 +113,15 @@ class ExportRun {
   }
 
  private:
-  using Values = std::vector<Result<Value>>;
+  // The lines of one page.
+  struct Lines {
+    std::string text;
+    std::uint64_t records = 0;
+    std::string preamble;  // goes before them if they are the first of the export
+
+    std::size_t size() const { return text.size(); }
+  };
+  using Readers = bulk::OrderedJobs<Lines>;
 
   std::string Note() const { return FormatCount(static_cast<double>(rows_)) + " records"; }
 
@@ -177,17 +180,36 @@ class ExportRun {
     return false;
   }
 
-  Status Write(std::uint32_t shard) {
+  // Later shards are read ahead. With --stale there is one reader, which changes the gaps.
+  Status WriteShards(Progress& progress) {
+    constexpr std::uint32_t kShardsAtOnce = 8;
+    constexpr std::size_t kBytesAheadPerShard = std::size_t{4} << 20;
+    const std::uint32_t first = last_.empty() ? 0 : ShardOf(last_, shards_).value;
+    Readers readers(first, shards_, {may_be_stale_ ? 1 : kShardsAtOnce, kBytesAheadPerShard},
+                    [&](std::uint32_t shard, const Readers::Emit& emit) {
+                      return Read(shard, shard == first ? last_ : std::string(), emit);
+                    });
+    for (std::uint32_t shard = first; shard < shards_;) {
+      Status done = readers.TakeNext([this](const Lines& lines) { return Write(lines); });
+      if (!done) return done;
+      progress.Update(++shard, Note());
+    }
+    return {};
+  }
+
+  Status Read(std::uint32_t shard, std::string after, const Readers::Emit& emit) {
+    ScanOptions options = options_;
+    options.after = std::move(after);
     while (!Interrupted()) {
       if (IsMissing(shard)) return {};
-      options_.read = ReadOptionsOf(shard);
-      auto page = parts_->Scan(shard, options_);
+      options.read = ReadOptionsOf(shard);
+      auto page = parts_->Scan(shard, options, format_ != RecordFormat::kTsv);
       if (!page && Downgrade(shard, page.error())) continue;
       if (!page) return page.error();
-      if (!page->rows.empty()) options_.after = page->rows.back().key;
-      if (Status done = WritePage(page->rows); !done) return done;
+      options.after = std::move(page->last_key);
+      if (!emit(Format(page->rows))) break;
       if (page->complete) return {};
-      if (page->rows.empty()) {
+      if (options.after.empty()) {
         return Error(Errc::kCorruption,
                      "the scan of shard " + std::to_string(shard) + " ended early");
       }
@@ -195,71 +217,40 @@ class ExportRun {
     return GivenUp();
   }
 
-  // Scan rows carry no expiry, so each page is read again by key while the next is scanned.
-  Status WritePage(std::vector<Row>& rows) {
-    if (format_ == RecordFormat::kTsv) {
-      for (Row& row : rows) WriteRecord({std::move(row.key), std::move(row.value)});
-      return StreamStatus();
-    }
-    if (rows.empty()) return {};
-    std::vector<std::string> keys;
-    keys.reserve(rows.size());
-    for (Row& row : rows) keys.push_back(std::move(row.key));
-    const auto values = std::make_shared<std::promise<Values>>();
-    std::future<Values> next = values->get_future();
-    context_.db().AsyncMultiGet(keys, options_.read,
-                                [values](Values found) { values->set_value(std::move(found)); });
-    Status done = WriteLookedUp();
-    lookup_keys_ = std::move(keys);
-    lookup_ = std::move(next);
-    lookup_consistency_ = options_.read.consistency;
-    return done;
-  }
-
-  Status WriteLookedUp() {
-    Values values = lookup_.valid() ? lookup_.get() : Values();
-    const auto failure = [](const Result<Value>& got) {
-      return !got && got.error() != Errc::kNotFound;
-    };
-    // Also in a shard with a quorum, a key can be locked by a transaction that needs a lost one.
-    while (may_be_stale_ && std::ranges::any_of(values, failure)) {
-      const std::uint32_t shard = ShardOf(lookup_keys_.front(), shards_).value;
-      const Error error = std::ranges::find_if(values, failure)->error();
-      const bool downgraded = lookup_consistency_ != ReadOptionsOf(shard).consistency;
-      if (!downgraded && !Downgrade(shard, error)) return error;
-      if (IsMissing(shard)) return {};
-      std::erase_if(lookup_keys_, [this](const std::string& key) { return parts_->IsLost(key); });
-      lookup_consistency_ = Consistency::kStale;
-      values = context_.db().MultiGet(lookup_keys_, ReadOptionsOf(shard));
-    }
-    for (std::size_t i = 0; i < values.size(); ++i) {
-      if (!values[i] && values[i].error() == Errc::kNotFound) continue;  // gone since the scan
-      if (!values[i]) return values[i].error();
-      Record record{std::move(lookup_keys_[i]), std::move(values[i]->value)};
-      if (const auto& expiry = values[i]->expires_at) {
-        const auto since = expiry->time_since_epoch();
-        record.expires_at_ms = std::chrono::duration_cast<std::chrono::milliseconds>(since).count();
+  Lines Format(std::vector<ScanRow>& rows) const {
+    Lines lines;
+    for (ScanRow& row : rows) {
+      const Record record{std::move(row.key), std::move(row.value),
+                          static_cast<std::int64_t>(row.expires_at_ms)};
+      const std::string line = ToLine(format_, record);
+      if (lines.records++ == 0) lines.preamble = PreambleOf(record, line);
+      if (!to_terminal_) {
+        lines.text += line;
+      } else {
+        const bool is_json = format_ == RecordFormat::kJsonLines;
+        lines.text += is_json ? JsonText(json::parse(line)) : PrintableLines(line);
       }
-      WriteRecord(record);
+      lines.text += '\n';
     }
-    return StreamStatus();
+    return lines;
   }
 
-  void WriteRecord(const Record& record) {
+  std::string PreambleOf(const Record& first, const std::string& line) const {
+    if (format_ != RecordFormat::kTsv) return {};
     // Import removes a byte-order mark from the start of a file, which must not be the key's.
     const std::string_view mark = text::ByteOrderMark(text::Encoding::kUtf8);
-    const bool first = rows_++ == 0 && last_.empty();
-    if (first && format_ == RecordFormat::kTsv && record.key.starts_with(mark)) out_ << mark;
-    const std::string line = ToLine(format_, record);
+    const std::string preamble(first.key.starts_with(mark) ? mark : "");
     // Below an empty line, import does not take the record for a header.
-    if (first && format_ == RecordFormat::kTsv && input::RespellsKeyAndValue(line)) out_ << '\n';
-    if (!to_terminal_) {
-      out_ << line << '\n';
-    } else if (format_ == RecordFormat::kJsonLines) {
-      out_ << JsonText(json::parse(line)) << std::endl;
-    } else {
-      out_ << PrintableLines(line) << std::endl;
-    }
+    return input::RespellsKeyAndValue(line) ? preamble + '\n' : preamble;
+  }
+
+  Status Write(const Lines& lines) {
+    if (Interrupted()) return GivenUp();
+    if (rows_ == 0 && last_.empty()) out_ << lines.preamble;
+    rows_ += lines.records;
+    out_ << lines.text;
+    if (to_terminal_) out_.flush();
+    return StreamStatus();
   }
 
   Status StreamStatus() const {
@@ -277,9 +268,6 @@ class ExportRun {
   std::optional<SurvivingParts> parts_;
   ScanOptions options_;
   std::uint64_t rows_ = 0;
-  std::vector<std::string> lookup_keys_;
-  std::future<Values> lookup_;
-  Consistency lookup_consistency_ = Consistency::kLinearizable;
 };
 
 // Where rows gather. Another prefix or format has a place of its own, so that nobody goes on with

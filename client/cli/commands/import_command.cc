@@ -1,9 +1,9 @@
 // import: records of a file, or of standard input, many writes under way at once.
 #include <algorithm>
+#include <deque>
 #include <filesystem>
 #include <fstream>
 #include <iostream>
-#include <map>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -28,6 +28,7 @@ struct ImportArgs {
   input::InputOptions input;
   bool resume = false;
   bool dry_run = false;
+  bool if_absent = false;
 };
 
 // How far an import came: the lines up to here are written.
@@ -195,6 +196,7 @@ class ImportRun {
     if (!backend) return context_.Fail(backend.error());
     writer_.emplace(*backend, context_.patience());
     importer_.emplace(*writer_, shards, args_.in_flight, context_.patience(), reader_.unit());
+    if (args_.if_absent) importer_->KeepExistingKeys();
     const InterruptGuard guard(InterruptGuard::End::kSoon);
     Progress progress(context_.err, context_.err_is_terminal, "import", InputBytes(args_.file));
     for (std::size_t count = 0; !Interrupted() && !importer_->cut_off(); ++count) {
@@ -221,6 +223,7 @@ class ImportRun {
   Place Here() const { return {reader_.position(), reader_.digest()}; }
   std::string Note() const {
     std::string note = FormatCount(static_cast<double>(importer_->written())) + " records";
+    if (args_.if_absent) note += ", " + std::to_string(importer_->skipped()) + " skipped";
     if (importer_->failed() > 0) note += ", " + std::to_string(importer_->failed()) + " failed";
     return note;
   }
@@ -241,7 +244,7 @@ class ImportRun {
       return;
     }
     // Behind a line that failed no import goes on.
-    if (from_file() && importer_->failed() == 0) digests_[place.line] = place.digest;
+    if (from_file() && importer_->failed() == 0) digests_.push_back(place);
     if (record) {
       importer_->Put(place.line, std::move(*record), time);
     } else {
@@ -250,16 +253,19 @@ class ImportRun {
   }
   void SaveState() {
     next_save_ = Clock::now() + std::chrono::milliseconds(500);
-    auto place = digests_.upper_bound(importer_->done_up_to());
+    auto place = std::ranges::upper_bound(digests_, importer_->done_up_to(), {}, &Place::line);
     if (place == digests_.begin() || !from_file()) return;
     --place;
-    WriteState(args_.file, {place->first, place->second});
+    WriteState(args_.file, *place);
     digests_.erase(digests_.begin(), place);
   }
 
   int Report() {
     notes_.Print(reader_);
     PrintExpired(context_.err, expired_);
+    if (args_.if_absent)
+      context_.err << "note: records skipped because their key exists: " << importer_->skipped()
+                   << '\n';
     PrintRecordErrors(context_.err, importer_->errors(), importer_->failed());
     if (!reader_.status()) {
       FailOfInput(context_, args_, reader_.status().error(), "earlier records were written");
@@ -268,7 +274,8 @@ class ImportRun {
       context_.err << "error: import stopped because the cluster is not responding\n";
     }
     if (context_.json_wanted()) {
-      const json::object answer{{"written", importer_->written()}, {"failed", importer_->failed()}};
+      json::object answer{{"written", importer_->written()}, {"failed", importer_->failed()}};
+      if (args_.if_absent) answer["skipped"] = importer_->skipped();
       context_.out << json::serialize(answer) << '\n';
     }
     const bool complete = importer_->failed() == 0 && reader_.status() && !Interrupted();
@@ -300,7 +307,7 @@ class ImportRun {
   std::optional<Client> writer_;      // yields to other clients
   std::optional<bulk::Importer> importer_;  // once the start of the input is checked
   // Of the lines up to each, as far back as one may still be under way.
-  std::map<std::uint64_t, std::uint64_t> digests_;
+  std::deque<Place> digests_;
 };
 
 int Import(Context& context, const ImportArgs& args) {
@@ -333,7 +340,7 @@ constexpr char kImportHelp[] =
     "Import keys and values from JSON, CSV, TSV, etcd or Consul.\n"
     "The format, the encoding and gzip compression are detected and reported on standard error. "
     "A file that is ambiguous or does not hold records is refused before anything is written. "
-    "Existing keys are overwritten.\n"
+    "Existing keys are overwritten, unless --if-absent is given.\n"
     "JSON: objects such as {\"key\":\"...\",\"value\":\"...\"}, one per line or in an array, or "
     "one object of keys and values. Bytes go into key_b64 and value_b64. To store whole "
     "documents, pass --key-column and `--value-column .`.\n"
@@ -361,6 +368,8 @@ void AddImportCommand(CLI::App& app, Context& context) {
       ->type_name("PREFIX");
   auto* dry_run = command->add_flag("--dry-run", args->dry_run,
                                     "Check FILE and show its first records, without a cluster.");
+  command->add_flag("--if-absent", args->if_absent,
+                    "Leave existing keys alone, and report how many there were.");
   command->add_option("--in-flight", args->in_flight, "Maximum number of records being written.")
       ->check(CLI::Range(1, 100'000))
       ->capture_default_str();

@@ -30,7 +30,10 @@ class ReadOnlyCursor : public RowCursor {
 
 class ReadOnlyRows : public RowView {
  public:
-  explicit ReadOnlyRows(std::string path) : path_(std::move(path)), shared_(Options()) {}
+  explicit ReadOnlyRows(std::string path) : path_(std::move(path)), shared_(Options()) {
+    constexpr std::size_t kOpenTables = 16;  // a restore reads many such databases at once
+    shared_.tables().SetLimit(kOpenTables);
+  }
   ~ReadOnlyRows() override { CloseRocks(std::move(db_)); }
 
   Status Open() {

@@ -91,6 +91,8 @@ class Backup {
   // Reads every byte and every record of a shard. kCorruption names the first that is not what the
   // manifest says.
   Status Verify(std::uint32_t shard) const;
+  // Only compares the files with their checksums, which finds damage in a fraction of the time.
+  Status VerifyFiles(std::uint32_t shard) const;
   Status ForEach(std::uint32_t shard, const std::function<void(const BackupRecord&)>& visit) const;
 
  private:

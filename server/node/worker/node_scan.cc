@@ -50,7 +50,8 @@ class NodeScan : public std::enable_shared_from_this<NodeScan> {
             .max_rows = request_.max_rows_per_shard,
             .max_bytes = request_.max_bytes,
             .keys_only = request_.keys_only,
-            .reverse = request_.reverse};
+            .reverse = request_.reverse,
+            .with_sum = *request_.with_sum};
   }
 
   void Scan(std::size_t index, store::PageBounds bounds) {

@@ -73,6 +73,7 @@ std::optional<std::size_t> ScanMerge::NextToReread() const {
 ScanShardsResult ScanMerge::TakeResult() {
   ScanShardsResult result{std::move(pages_)};
   result.PackExpiries();
+  for (const ShardPage& page : result.pages) result.sum->Add(page.sum);
   return result;
 }
 

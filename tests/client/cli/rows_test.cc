@@ -21,6 +21,13 @@ TEST(RowsTest, EachFormatWritesTextBytesAndExpiries) {
   EXPECT_EQ(ToLine(RecordFormat::kCsv, bytes), "aw==,/w==,,base64");
 }
 
+TEST(RowsTest, EveryAsciiCharacterIsWrittenAsTheJsonLibraryDoes) {
+  for (char c = 0; c < 127; ++c) {
+    const boost::json::object object{{"key", "k"}, {"value", std::string(1, c)}};
+    EXPECT_EQ(ToLine(RecordFormat::kJsonLines, {"k", {c}}), boost::json::serialize(object));
+  }
+}
+
 TEST(RowsTest, NoCsvCellStartsAFormula) {
   EXPECT_EQ(ToLine(RecordFormat::kCsv, {"=A1", "@SUM(1)"}), "'=A1,'@SUM(1),,");
   EXPECT_EQ(ToLine(RecordFormat::kCsv, {"'-1", " +1"}), "''-1,' +1,,");
