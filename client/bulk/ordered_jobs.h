@@ -25,7 +25,7 @@ namespace decree::bulk {
 template <class Piece>
 class OrderedJobs {
  public:
-  using Emit = std::function<bool(Piece)>;  // false: nobody wants more
+  using Emit = std::function<bool(Piece)>;  // false: the job is to stop
   using Job = std::function<Status(std::uint32_t number, const Emit&)>;
   struct Limits {
     std::uint32_t jobs = 1;         // that have begun, and whose output is not all taken

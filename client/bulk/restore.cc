@@ -163,7 +163,7 @@ Status RestoreRun::Verify() {
 
 Status RestoreRun::VisitShard(std::uint32_t shard, bool expiring, const Visit& visit) const {
   if (expiring && backup_.manifest().shards[shard].expiring.records == 0) return {};
-  Status read = backup_.ForEach(shard, [&](const BackupRecord& record) {
+  const Status read = backup_.ForEach(shard, [&](const BackupRecord& record) {
     const bool wanted = (record.expires_at_ms != 0) == expiring;
     if (wanted && !Interrupted()) visit(record);
   });
@@ -320,8 +320,8 @@ Status RestoreRun::WriteShard(std::uint32_t shard, bool expiring, FirstKeyClaim&
     const auto expiry = static_cast<std::int64_t>(record.expires_at_ms);
     Record copy{std::string(record.key), std::string(record.value), expiry};
     const FirstKeyClaim::State state = claim.Await(shard);
-    if (state == FirstKeyClaim::State::kWon) importer.Put(read, std::move(copy), time_);
-    if (state != FirstKeyClaim::State::kOpen) return;
+    if (state == FirstKeyClaim::State::kWon) return importer.Put(read, std::move(copy), time_);
+    if (state == FirstKeyClaim::State::kLost) return;
     first = PutFirst(copy);
     claim.Decide(first.has_value());
   });

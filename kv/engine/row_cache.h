@@ -61,6 +61,7 @@ class RowCache {
   struct alignas(64) Partition {
     std::atomic<bool> locked{false};
     std::atomic<bool> has_deferred{false};
+    std::atomic<bool> all_invalid{false};  // `deferred` had no room
     // Written under the lock.
     std::atomic<std::uint64_t> bytes{0};
     std::atomic<std::uint64_t> hits{0};
@@ -70,7 +71,6 @@ class RowCache {
     std::vector<std::uint16_t> missed;      // fingerprints of recent misses
     Lease last_lease = 0;
     std::array<std::atomic<std::uint64_t>, 32> deferred{};  // hashes to invalidate; 0: free
-    std::atomic<bool> all_invalid{false};                   // those did not suffice
   };
   class TryLock;
 

@@ -1,5 +1,5 @@
-// One atomic batch of row writes. Its own reads see what it has written so far, and nobody else
-// does before Commit. What is not committed is undone when it goes.
+// One atomic batch of row writes. Its own reads see what it has written so far; other readers
+// do so only after Commit. The destructor undoes what is not committed.
 #pragma once
 
 #include <functional>

@@ -29,7 +29,7 @@ class TableQueue : public std::enable_shared_from_this<TableQueue> {
   void DropGarbage();  // replaces the active table by a copy of its live rows
   // Freezes the active table. `next` may be null, and runs once the engine has all frozen tables.
   void Freeze(Next next);
-  // The error of a write that nobody was waiting for. Its table stays, and is tried again.
+  // The error of a write that no flush was waiting for. Its table stays, and is tried again.
   Status TakeFailure();
   void Close();  // before the engine goes
 

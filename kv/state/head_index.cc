@@ -31,7 +31,7 @@ struct HeadRecord {
   static HeadRecord First(std::string_view records) {
     HeadRecordHeader header;
     std::memcpy(&header, records.data(), sizeof header);
-    return {header, {records.data(), sizeof header + header.key_size + header.head_size}};
+    return {header, records.substr(0, sizeof header + header.key_size + header.head_size)};
   }
   std::string_view key() const { return {bytes.data() + sizeof header, header.key_size}; }
   RowHead head() const {

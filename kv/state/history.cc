@@ -182,7 +182,7 @@ Status History::Trim(WallMs now, const ForeignRows& hidden, RowWriter& rows) {
   if (error) return *error;
   if (!visited) return visited;
   SOMETIMES(history_trimmed);
-  for (std::string& row_key : gone) rows.Delete(row_key);
+  for (const std::string& row_key : gone) rows.Delete(row_key);
   for (const RowWrite& row : kept) rows.Write(row.view());
   facts_ = left;
   changed_ = true;

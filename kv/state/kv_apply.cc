@@ -190,7 +190,7 @@ Status KvApply::PurgeExpired(std::size_t limit) {
   if (error) return *error;
   if (!visited) return visited;
   first_left == kNoExpiry ? key_expiry_.SetEstimate(not_due) : key_expiry_.Set(first_left);
-  for (Due& row : due) {
+  for (const Due& row : due) {
     SOMETIMES(expired_key_purged);
     --facts_.keys;
     facts_.data_bytes -= row.key.size() + row.value_bytes;

@@ -183,7 +183,7 @@ Status PrefixHistory::Trim(WallMs now, RowWriter& rows) {
     return true;
   };
   if (Status visited = rows.Visit(kPrefixHistoryPrefix, visit, from); !visited) return visited;
-  for (std::string& row_key : expired) rows.Delete(row_key);
+  for (const std::string& row_key : expired) rows.Delete(row_key);
   changed_ = true;
   return parsed;
 }

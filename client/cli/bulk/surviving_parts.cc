@@ -55,7 +55,7 @@ Result<SurvivingParts::Page> SurvivingParts::Scan(std::uint32_t root, const Scan
   if (page.rows.empty()) return page;
   page.last_key = page.rows.back().key;
   if (with_expiries && result.lacks_expiries) {
-    if (Status found = LookUpExpiries(page.rows, read); !found) return found.error();
+    if (const Status found = LookUpExpiries(page.rows, read); !found) return found.error();
   }
   return page;
 }

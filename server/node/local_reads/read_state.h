@@ -21,7 +21,7 @@ namespace decree::node {
 
 // What a read's answer depends on. The empty one asks only for the lease.
 struct ReadFootprint {
-  std::optional<std::string_view> key = {};
+  std::optional<std::string_view> key;
   const txn::ScanRange* range = nullptr;
   const txn::AccessSet* access = nullptr;
   bool last_version = false;  // of the shard, which any slot changes
