@@ -102,8 +102,8 @@ struct OperationResult {
       nullptr;                 // with kStaleMap: what has become of the shard
   bool others_active = false;  // of a bulk write: its node has just served another client
   RefusalCause cause = RefusalCause::kNone;  // of the last refusal
-  RecordSum sum = {};                        // count, if it was asked for
   bool lacks_expiries = false;               // scan range: it may have met a node of release 0.1.0
+  RecordSum sum = {};                        // count, if it was asked for
 };
 // By reference, as a result is large and passes through several hands.
 using OperationCallback = std::function<void(OperationResult&&)>;
