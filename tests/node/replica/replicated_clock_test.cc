@@ -14,8 +14,10 @@ class ReplicatedClockTest : public testing::Test {
   void Wait(Duration time) { now_ = now_ + time; }
   WallMs TrueTime() const { return kStart + static_cast<WallMs>(now_.ns / 1'000'000); }
   // Hears a leader whose clock is right, each heartbeat.
-  void FollowFor(Duration time) {
-    for (const Instant end = now_ + time; now_ < end; Wait(50ms)) clock_.Follow(now_, TrueTime());
+  void FollowFor(Duration time, std::int64_t offset_ms = 0) {
+    for (const Instant end = now_ + time; now_ < end; Wait(50ms)) {
+      clock_.Follow(now_, TrueTime(), offset_ms);
+    }
   }
   static ClockReading Agreed(WallMs time) { return Between(time, time); }
   static ClockReading Between(WallMs earliest, WallMs latest) {
@@ -109,12 +111,19 @@ TEST_F(ReplicatedClockTest, AFormerLeaderContinuesFromASuccessorThatResumedEarli
     clock.Lead(now_, Agreed(TrueTime()), 0, 0);
     clock.Read(now_, Agreed(TrueTime()), 0);
     Wait(4s);
-    clock.Follow(now_, TrueTime() - 3000);
+    clock.Follow(now_, TrueTime() - 3000, -3000);
     ClockReading cluster = Agreed(TrueTime());
     cluster.from_majority = from_majority;
     clock.Lead(now_, cluster, TrueTime() - 3500, -3000);
     EXPECT_EQ(clock.Read(now_, cluster, TrueTime() - 3500), TrueTime() - 3000);
   }
+}
+
+TEST_F(ReplicatedClockTest, AnOffsetThatAFollowerAlreadyKnewTurnsNothingBack) {
+  FollowFor(4s, -kSignedHour);  // stored while the clocks were fast
+  const WallMs last_batch = TrueTime() - 4000;
+  clock_.Lead(now_, Agreed(TrueTime()), last_batch, -kSignedHour);
+  EXPECT_EQ(clock_.Read(now_, Agreed(TrueTime()), last_batch), TrueTime());
 }
 
 TEST_F(ReplicatedClockTest, TimeNeverFallsAndDoesNotStandStill) {
@@ -130,7 +139,7 @@ TEST_F(ReplicatedClockTest, TimeNeverFallsAndDoesNotStandStill) {
 
 TEST_F(ReplicatedClockTest, AHeartbeatThatWasLongOnItsWayTurnsNothingBack) {
   FollowFor(1s);
-  clock_.Follow(now_, TrueTime() - 3000);
+  clock_.Follow(now_, TrueTime() - 3000, 0);
   clock_.Lead(now_, Fast(), 0, 0);
   EXPECT_GE(clock_.Read(now_, Fast(), 0), TrueTime() - 2);
 }
@@ -140,7 +149,7 @@ TEST_F(ReplicatedClockTest, ClocksThatDriftApartAreFollowed) {
   for (int i = 0; i < 20'000; ++i) {  // ours runs 1 % faster than the leader's
     Wait(50ms);
     const Instant theirs{now_.ns - (now_.ns - 1'000'000'000) / 100};
-    clock_.Follow(now_, kStart + static_cast<WallMs>(theirs.ns / 1'000'000));
+    clock_.Follow(now_, kStart + static_cast<WallMs>(theirs.ns / 1'000'000), 0);
   }
   const WallMs leader =
       kStart + static_cast<WallMs>((now_.ns - (now_.ns - 1'000'000'000) / 100) / 1'000'000);

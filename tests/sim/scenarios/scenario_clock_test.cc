@@ -93,9 +93,6 @@ TEST_F(ClockScenarioTest, OneWrongClockExpiresNothingInARestartAndRaisesAnAlarm)
 
 TEST_F(ClockScenarioTest, AFastClockExpiresNothingWhileTheThirdNodeIsDown) {
   Form(3);
-  // A leader that takes over before the corrected offset is stored resumes at the last batch's
-  // time, and keys then live a few seconds longer.
-  Patch(R"({"rebalance":"off"})");
   PutEverywhere();
   cluster_->node(2).JumpWall(kTwoHoursMs);
   cluster_->node(3).KeepOff(true);

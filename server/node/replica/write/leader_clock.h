@@ -18,7 +18,9 @@ class LeaderClock {
               const store::StateMachine& machine)
       : context_(context), replica_(replica), machine_(machine) {}
 
-  void OnLeaderTime(WallMs time) { clock_.Follow(context_.Now(), time); }
+  void OnLeaderTime(WallMs time) {
+    clock_.Follow(context_.Now(), time, machine_.facts().clock_offset_ms);
+  }
   void OnElected();
   void OnClusterClockMoved() { check_offset_ = true; }
 

@@ -14,11 +14,14 @@ constexpr Duration kRecentlyConfirmed = 5s;
 
 }  // namespace
 
-void ReplicatedClock::Follow(Instant now, WallMs leader_time) {
+void ReplicatedClock::Follow(Instant now, WallMs leader_time, std::int64_t offset_ms) {
   const WallMs expected = Expected(now);
   const bool late = anchored_ && leader_time < expected;
   if (late) SOMETIMES(clock_leaders_time_came_late);
-  if (expected < AddMs(leader_time, kClockToleranceMs)) confirmed_ = now;
+  if (expected < AddMs(leader_time, kClockToleranceMs)) {
+    confirmed_ = now;
+    offset_ms_ = offset_ms;  // so that Lead takes only a later one for a change
+  }
   Anchor(now, late ? expected - 1 : leader_time);
 }
 

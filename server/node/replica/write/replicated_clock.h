@@ -16,7 +16,8 @@ class ReplicatedClock {
  public:
   // The leader says its time. It may have been long on its way, so that what is expected from
   // earlier ones falls by a little at a time only: by more than clocks drift apart.
-  void Follow(Instant now, WallMs leader_time);
+  // `offset_ms` is the shard's, as far as this replica has applied the log.
+  void Follow(Instant now, WallMs leader_time, std::int64_t offset_ms);
   // Whether it has followed a leader, or led, since the replica opened.
   bool anchored() const { return anchored_; }
   // Begins a term. `floor` and `offset_ms` are the shard's, after all slots of earlier leaders.
