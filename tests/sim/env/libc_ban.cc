@@ -16,14 +16,6 @@
 #include <ctime>
 #include <random>
 
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-#define DECREE_SANITIZED
-#elif defined(__has_feature)
-#if __has_feature(address_sanitizer) || __has_feature(thread_sanitizer)
-#define DECREE_SANITIZED
-#endif
-#endif
-
 namespace decree::sim {
 namespace {
 

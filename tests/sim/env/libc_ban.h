@@ -3,6 +3,14 @@
 // makes one would make two runs of a seed differ.
 #pragma once
 
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+#define DECREE_SANITIZED
+#elif defined(__has_feature)
+#if __has_feature(address_sanitizer) || __has_feature(thread_sanitizer)
+#define DECREE_SANITIZED
+#endif
+#endif
+
 namespace decree::sim {
 
 // While one lives, this thread is under the ban.
