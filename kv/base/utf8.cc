@@ -1,10 +1,20 @@
 #include "kv/base/utf8.h"
 
 #include <cstdint>
+#include <cstring>
 #include <utility>
 
 namespace decree {
 namespace {
+
+constexpr std::size_t kWordBytes = sizeof(std::uint64_t);
+
+bool StartsWithAsciiWord(std::string_view bytes) {
+  if (bytes.size() < kWordBytes) return false;
+  std::uint64_t word = 0;
+  std::memcpy(&word, bytes.data(), kWordBytes);
+  return (word & 0x8080'8080'8080'8080) == 0;
+}
 
 // Length of the sequence that starts with this byte, 0 if none does, and its least code point.
 std::size_t SequenceLength(unsigned char first, std::uint32_t* least) {
@@ -35,7 +45,7 @@ std::size_t CharacterAt(std::string_view bytes) {
 
 bool IsUtf8(std::string_view bytes) {
   while (!bytes.empty()) {
-    const std::size_t length = CharacterAt(bytes);
+    const std::size_t length = StartsWithAsciiWord(bytes) ? kWordBytes : CharacterAt(bytes);
     if (length == 0) return false;
     bytes.remove_prefix(length);
   }

@@ -45,6 +45,10 @@ std::uint8_t FingerprintOf(std::uint64_t hash) { return static_cast<std::uint8_t
 
 std::optional<HeadRecord> FindHeadRecord(std::string_view records, std::string_view key,
                                          std::uint64_t hash) {
+  // Each record tells where the next one is, so the cache lines would be missed one by one.
+  constexpr std::size_t kLineBytes = 64;
+  const std::size_t ahead = std::min(records.size(), 8 * kLineBytes);
+  for (std::size_t at = kLineBytes; at < ahead; at += kLineBytes) __builtin_prefetch(&records[at]);
   while (!records.empty()) {
     const HeadRecord record = HeadRecord::First(records);
     if (record.header.fingerprint == FingerprintOf(hash) && record.key() == key) return record;

@@ -10,6 +10,18 @@ namespace {
 
 constexpr std::size_t kPieceBytes = std::size_t{32} << 10;
 
+// In short pieces, because a file may have only one of the two.
+std::size_t FindCrOrLf(std::string_view text, std::size_t from) {
+  constexpr std::size_t kSearchBytes = 512;
+  for (; from < text.size(); from += kSearchBytes) {
+    const std::string_view piece = text.substr(from, kSearchBytes);
+    const std::size_t lf = piece.find('\n');
+    const std::size_t first = std::min(lf, piece.substr(0, lf).find('\r'));
+    if (first != std::string_view::npos) return from + first;
+  }
+  return std::string_view::npos;
+}
+
 Error InvalidText(Encoding encoding) {
   return {Errc::kInvalidArgument, "the text is not valid " + std::string(EncodingName(encoding))};
 }
@@ -74,9 +86,8 @@ std::uint64_t TextReader::offset() const {
 // Reads on if the buffer ends in a CR, which may be half of a CRLF.
 std::size_t TextReader::FindEnding(std::size_t from) {
   std::string_view text = buffered();
-  for (std::size_t at = from; at < text.size(); ++at) {
+  for (std::size_t at = from; (at = FindCrOrLf(text, at)) != std::string_view::npos; ++at) {
     if (text[at] == '\n') return at;
-    if (text[at] != '\r') continue;
     while (at + 1 == buffered().size() && Fill()) {
     }
     text = buffered();
