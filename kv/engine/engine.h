@@ -19,6 +19,9 @@
 
 namespace decree::store {
 
+// Rows of at least this size go into blob files.
+inline constexpr std::uint64_t kMinBlobBytes = std::uint64_t{8} << 10;
+
 struct RowChange {
   std::string_view key;
   std::optional<std::string_view> value;  // none: delete
@@ -154,6 +157,9 @@ class Engine {
   // The same for the changes of a finished table, on a thread of the disk. One at a time. `done` is
   // dropped if the engine closes first.
   virtual void WriteInBackground(std::shared_ptr<const RowTable> table, Done done) = 0;
+  // A table of this size is growing in front of the engine, and counts among the disk's unflushed
+  // rows. False if those take more memory than they may. From the writer's thread.
+  virtual bool ExpectTable(std::uint64_t /*bytes*/) { return true; }
   // Writes come faster than the disk takes them. They succeed all the same and never wait, because
   // what is chosen has to be applied: turn new ones away at the door. Cheap; from the writer's
   // thread.

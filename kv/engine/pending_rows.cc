@@ -17,6 +17,8 @@ constexpr std::uint64_t kGarbageFactor = 4;
 constexpr std::uint64_t kMinCopiedTableBytes = std::uint64_t{16} << 10;
 // The active table grows beyond its limit while the engine is busy with a frozen one.
 constexpr std::uint64_t kStallBeyondLimitBytes = std::uint64_t{32} << 20;
+// A flush normally comes first, and none is larger.
+constexpr std::uint64_t kMaxBulkTableBytes = std::uint64_t{64} << 20;
 
 }  // namespace
 
@@ -48,17 +50,34 @@ bool PendingRows::HasCut(const RowCut& cut) const {
   return std::ranges::any_of(cuts_, [&](const auto& weak) { return weak.lock().get() == &cut; });
 }
 
+void PendingRows::SetBulk(bool bulk) {
+  RowTable& table = tables_->active();
+  table.SetBulk(bulk);
+  engine_has_memory_ = engine_.ExpectTable(table.bulk() ? table.bytes() : 0);
+}
+
+std::uint64_t PendingRows::Limit() const {
+  const bool grows = tables_->active().bulk() && engine_has_memory_;
+  return grows ? std::max(limit_, kMaxBulkTableBytes) : limit_;
+}
+
 // Before a batch and not after it, because only then do the deferred rows belong to the last one.
 void PendingRows::MakeRoom() {
   const RowTable& table = tables_->active();
   if (table.bytes() <= std::min(limit_, kMinCopiedTableBytes)) return;
   if (table.bytes() > kGarbageFactor * table.live_bytes()) {
     SOMETIMES(pending_garbage_dropped);
+    SetBulk(false);
     return tables_->DropGarbage();
   }
-  if (table.bytes() <= limit_ || tables_->has_frozen()) return;
+  if (table.bulk()) engine_has_memory_ = engine_.ExpectTable(table.bytes());
+  if (table.bytes() > Limit() && !tables_->has_frozen()) Freeze(nullptr);
+}
+
+void PendingRows::Freeze(TableQueue::Next next) {
   AddDeferredRows();
-  tables_->Freeze(nullptr);
+  tables_->Freeze(std::move(next));
+  engine_has_memory_ = engine_.ExpectTable(0);
 }
 
 void PendingRows::AddDeferredRows() const {
@@ -106,8 +125,8 @@ void PendingRows::WriteInBackground(std::shared_ptr<const RowTable> table, Done 
 }
 
 bool PendingRows::Stalled() const {
-  return tables_->active().bytes() > limit_ + kStallBeyondLimitBytes ? tables_->has_frozen()
-                                                                     : engine_.Stalled();
+  return tables_->active().bytes() > Limit() + kStallBeyondLimitBytes ? tables_->has_frozen()
+                                                                      : engine_.Stalled();
 }
 
 void PendingRows::Invalidate(std::span<const RowChange> changes) const {
@@ -212,8 +231,7 @@ void PendingRows::ReadInBackground(std::function<void(const RowView&)> job) {
 
 template <class Callback>
 void PendingRows::AfterPending(void (Engine::*operation)(Callback), Callback done) {
-  AddDeferredRows();
-  tables_->Freeze([operation, done = std::move(done)](const Result<Engine*>& engine) {
+  Freeze([operation, done = std::move(done)](const Result<Engine*>& engine) {
     if (engine) return ((*engine)->*operation)(done);
     if (done) done(engine.error());
   });

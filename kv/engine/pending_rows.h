@@ -34,6 +34,8 @@ class PendingRows : public Engine {
 
   // ---- the writer ----
   void SetLimit(std::uint64_t limit) { limit_ = limit; }
+  // Call it after a commit. A table of bulk work is not frozen at the limit (RowTable::SetBulk).
+  void SetBulk(bool bulk);
   // `source` adds rows that belong to the last commit, before a view is taken or a table is frozen.
   // Until then, Get returns their earlier values.
   void DeferRows(std::function<void(RowBatch&)> source) { deferred_ = std::move(source); }
@@ -86,7 +88,9 @@ class PendingRows : public Engine {
  private:
   friend class RowWriter;
 
+  std::uint64_t Limit() const;
   void MakeRoom();
+  void Freeze(std::function<void(Result<Engine*>)> next);
   Status Commit(std::span<const RowChange> changes);
   void Invalidate(std::span<const RowChange> changes) const;
   void AddDeferredRows() const;
@@ -97,6 +101,7 @@ class PendingRows : public Engine {
   Engine& engine_;
   const std::shared_ptr<TableQueue> tables_;
   std::uint64_t limit_ = 0;
+  bool engine_has_memory_ = true;  // for a table of bulk work
   std::function<void(RowBatch&)> deferred_;
   Observer observer_;
   std::vector<std::weak_ptr<RowCut>> cuts_;

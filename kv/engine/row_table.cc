@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <new>
+#include <utility>
 
 #include "kv/base/check.h"
 
@@ -48,7 +49,7 @@ struct RowTable::Node {
   }
 };
 
-RowTable::RowTable() : head_(NewNode({}, kMaxHeight)) {}
+RowTable::RowTable() : head_(NewNode({}, kMaxHeight)) { insert_path_.fill(head_); }
 
 RowTable::RowTable(std::span<const RowChange> changes) : RowTable() {
   for (const RowChange& change : changes) Add(change);
@@ -70,32 +71,54 @@ RowTable::Node* RowTable::Descend(std::string_view key, Path& below) const {
   Node* next = nullptr;
   for (std::size_t level = height_.load(std::memory_order_relaxed); level-- > 0;) {
     const Node* const not_below = next;
-    for (next = node->Next(level); next != not_below && next != nullptr && next->key() < key;) {
+    for (next = node->Next(level); next != not_below && next != nullptr; next = node->Next(level)) {
+      // In a large table each step misses the cache. This one leads down if `next` is too far.
+      if (level > 0) __builtin_prefetch(node->Next(level - 1));
+      if (next->key() >= key) break;
       node = next;
-      next = node->Next(level);
     }
     below[level] = node;
   }
   return next;
 }
 
+bool RowTable::FollowsLastInsert(std::string_view key) const {
+  const Node* const last = insert_path_[0];
+  if (key <= last->key()) return false;
+  const Node* const next = last->Next(0);
+  return next == nullptr || key < next->key();
+}
+
+RowTable::Node* RowTable::Insert(std::string_view key) {
+  std::size_t height = 1;
+  for (std::uint64_t bits = random_.Next(); height < kMaxHeight && bits % 4 == 0; bits /= 4)
+    ++height;
+  Node* const node = NewNode(key, height);
+  // A reader that sees the new height early finds the head's link empty, and descends.
+  if (height > height_) height_.store(height, std::memory_order_relaxed);
+  for (std::size_t level = 0; level < height; ++level) {
+    Node* const below = std::exchange(insert_path_[level], node);
+    node->links()[level].store(below->Next(level), std::memory_order_relaxed);
+    below->links()[level].store(node, std::memory_order_release);
+  }
+  ++keys_;
+  bytes_.store(bytes() + node->Bytes(), std::memory_order_relaxed);
+  return node;
+}
+
 RowChange RowTable::Add(const RowChange& change, std::string_view suffix) {
   DECREE_CHECK(change.value || suffix.empty());
-  Path below;
-  below.fill(head_);
-  Node* node = Descend(change.key, below);
-  std::uint64_t added = 0;
-  if (node == nullptr || node->key() != change.key) {
-    std::size_t height = 1;
-    for (std::uint64_t bits = random_.Next(); height < kMaxHeight && bits % 4 == 0; bits /= 4)
-      ++height;
-    node = NewNode(change.key, height);
-    added += node->Bytes();
-    // A reader that sees the new height early finds the head's link empty, and descends.
-    if (height > height_) height_.store(height, std::memory_order_relaxed);
-    for (std::size_t level = 0; level < height; ++level) {
-      node->links()[level].store(below[level]->Next(level), std::memory_order_relaxed);
-      below[level]->links()[level].store(node, std::memory_order_release);
+  Node* node = nullptr;
+  if (FollowsLastInsert(change.key)) {
+    ++appended_keys_;
+    node = Insert(change.key);
+  } else {
+    Path below;
+    below.fill(head_);
+    node = Descend(change.key, below);
+    if (node == nullptr || node->key() != change.key) {
+      insert_path_ = below;
+      node = Insert(change.key);
     }
   }
   const std::string_view start = change.value.value_or(std::string_view());
@@ -110,7 +133,7 @@ RowChange RowTable::Add(const RowChange& change, std::string_view suffix) {
   if (older == nullptr) node->fresh = change.fresh;  // only the first write knows what is below
   node->newest.store(value, std::memory_order_release);
   live_bytes_ += node->LiveBytes();
-  bytes_.store(bytes() + added + sizeof(Value) + size, std::memory_order_relaxed);
+  bytes_.store(bytes() + sizeof(Value) + size, std::memory_order_relaxed);
   unpublished_.push_back(node);
   return {node->key(), change.value ? std::optional(value->view()) : std::nullopt, change.fresh};
 }

@@ -42,6 +42,11 @@ class RowTable {
   // The last change of each key, in order. A fresh row that was deleted again is left out. Any
   // thread may call it once the writer has finished with the table.
   std::vector<RowChange> Changes() const;
+  // Bulk work fills it. It then grows until the next flush, so that the engine writes its rows
+  // once. False is final.
+  void SetBulk(bool bulk) { bulk_ = bulk && bulk_.value_or(true); }
+  bool bulk() const { return bulk_.value_or(false); }
+  bool arrived_sorted() const { return 4 * appended_keys_ >= 3 * keys_; }  // for the most part
 
   // ---- any thread ----
   Sequence published() const { return published_.load(std::memory_order_acquire); }
@@ -73,6 +78,8 @@ class RowTable {
   Node* NewNode(std::string_view key, std::size_t height);
   // Returns the first node at or above the key, and the last one below it on each level.
   Node* Descend(std::string_view key, Path& below) const;
+  bool FollowsLastInsert(std::string_view key) const;
+  Node* Insert(std::string_view key);  // behind the nodes of insert_path_
 
   // Apart, so that a search stays within few cache lines.
   Arena nodes_;
@@ -85,6 +92,12 @@ class RowTable {
   Random random_{1};
   std::vector<Node*> unpublished_;  // once for each value
   std::uint64_t live_bytes_ = 0;
+  // On each level, the last node that is not above the key inserted last. The next key of a sorted
+  // load needs no search.
+  Path insert_path_{};
+  std::uint64_t keys_ = 0;
+  std::uint64_t appended_keys_ = 0;  // directly behind the key inserted before them
+  std::optional<bool> bulk_;
 };
 
 }  // namespace decree::store

@@ -17,6 +17,16 @@
 #include "kv/state/transaction_rows.h"
 
 namespace decree::store {
+namespace {
+
+// A restore and an application's own load do not mark their writes, because they do not yield.
+bool IsSortedLoad(const CommandView& command) {
+  constexpr std::size_t kMinOps = 64;
+  return command.ops.size() >= kMinOps &&
+         std::ranges::is_sorted(command.ops, {}, &BatchOpView::key);
+}
+
+}  // namespace
 
 Result<AppliedSlot> KvApply::ApplyDecree(const consensus::ChosenDecree& chosen) {
   DECREE_CHECK(chosen.slot == facts_.applied.Next());
@@ -143,6 +153,7 @@ Status KvApply::ApplyCommands(const CommandBatchView& batch,
     if (IsClientWrite(command)) {
       ++applied->client_writes;
       applied->bulk_writes += IsBulk(command) ? 1 : 0;
+      did_bulk_work_ = did_bulk_work_ || IsBulk(command) || IsSortedLoad(command);
     }
     std::size_t keys = 0;
     VisitKeys(command, [&keys](const KeyAccess&) { ++keys; });
@@ -350,6 +361,7 @@ BatchOpResult KvApply::Put(std::string_view key, std::string_view value, WallMs 
   AssignDataValue(row_start_, {result.version, result.expires_at_ms, {}});
   const bool fresh = !current.head.exists || DECREE_BUG(ROW_TAKEN_FOR_FRESH);
   rows_.Write({row_key_, row_start_, fresh}, value);
+  wrote_blob_ = wrote_blob_ || row_start_.size() + value.size() >= kMinBlobBytes;
   heads_.Set(key, {true, result.version, result.expires_at_ms, value.size()}, current.head);
   ++facts_.keys;
   facts_.data_bytes += key.size() + value.size();

@@ -53,6 +53,8 @@ class KvApply final : private txn::KeyStore {
 
   const MachineFacts& facts() const { return facts_; }
   const Removals& removals() const { return removals_; }
+  bool did_bulk_work() const { return did_bulk_work_; }
+  bool wrote_blob() const { return wrote_blob_; }  // a value that belongs into a blob file
   const std::optional<Depth>& compacted_depth() const { return compacted_depth_; }  // if written
 
  private:
@@ -107,6 +109,8 @@ class KvApply final : private txn::KeyStore {
   std::optional<Depth> compacted_depth_;
   std::size_t unhashed_writes_ = 0;  // of the slots before the apply hash began
   bool in_step_ = false;             // the running command is a step of a transaction
+  bool did_bulk_work_ = false;
+  bool wrote_blob_ = false;
   bool verify_heads_ = false;
 };
 

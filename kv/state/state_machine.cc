@@ -211,6 +211,8 @@ Result<std::vector<AppliedSlot>> KvMachine::Apply(
   if (has_split && !DECREE_BUG(CUT_MISSES_SPLIT)) batch.push_back(FactsRow(apply.facts()));
   const Status written = apply.Commit(batch);
   if (!written) return written.error();
+  // Only a memtable's flush writes blob files.
+  if (apply.did_bulk_work() || apply.wrote_blob()) impl_->engine.SetBulk(!apply.wrote_blob());
   impl_->facts = apply.facts();
   impl_->compacted_depth = apply.compacted_depth().value_or(impl_->compacted_depth);
   impl_->tables.sessions.TakeHeaders(impl_->unwritten_headers);

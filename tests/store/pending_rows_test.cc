@@ -62,6 +62,26 @@ TEST_F(PendingRowsTest, AFullTableStaysReadableUntilTheDiskHasWrittenIt) {
   EXPECT_EQ(Below(), "a=" + large_ + " b=1");
 }
 
+TEST_F(PendingRowsTest, ATableOfBulkWorkGrowsUntilTheNextFlush) {
+  ASSERT_TRUE(rows_.Write({{"a", large_}}));
+  rows_.SetBulk(true);
+  ASSERT_TRUE(rows_.Write({{"b", large_}}));
+  ASSERT_TRUE(rows_.Write({{"c", large_}}));
+  EXPECT_EQ(Below(), "");
+  ASSERT_TRUE(FlushAndWait(rows_));
+  ASSERT_TRUE(rows_.Write({{"d", large_}}));
+  ASSERT_TRUE(rows_.Write({{"e", "1"}}));
+  EXPECT_EQ(RowOr(engine_->Get("d")), large_);
+}
+
+TEST_F(PendingRowsTest, ATableWithABlobDoesNotGrowForLaterBulkWork) {
+  ASSERT_TRUE(rows_.Write({{"a", large_}}));
+  rows_.SetBulk(false);
+  rows_.SetBulk(true);
+  ASSERT_TRUE(rows_.Write({{"b", "1"}}));
+  EXPECT_EQ(Below(), "a=" + large_);
+}
+
 TEST_F(PendingRowsTest, AFlushWaitsForEveryEarlierTable) {
   holds_jobs_ = true;
   ASSERT_TRUE(rows_.Write({{"a", large_}}));

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <thread>
 
 #include "kv/base/random.h"
@@ -120,6 +121,21 @@ TEST(RowTableTest, AReaderOnAnotherThreadSeesWholeBatches) {
     table->Add({"count", std::to_string(i)});
     table->Publish();
   }
+}
+
+TEST(RowTableTest, RunsOfAscendingKeysLandBetweenEarlierOnes) {
+  RowTable table;
+  Random random(7);
+  std::set<std::string> keys;
+  for (int run = 0; run < 200; ++run) {
+    std::uint64_t number = random.Between(10'000, 20'000);
+    for (int i = 0; i < 20; ++i, number += random.Below(4)) {
+      table.Add({*keys.insert(std::to_string(number)).first, "v"});
+    }
+  }
+  table.Publish();
+  EXPECT_TRUE(std::ranges::equal(table.Changes(), keys, {}, &RowChange::key));
+  for (const std::string& key : keys) ASSERT_TRUE(table.Find(key, table.published())) << key;
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "kv/api/limits.h"
+#include "kv/api/bulk.h"
 #include "kv/base/random.h"
 #include "kv/engine/pending_rows.h"
 #include "kv/state/kv_apply.h"
@@ -273,6 +274,28 @@ TEST_F(StateMachineTest, ReopenedMachineGoesOnWhereTheRowsAre) {
   EXPECT_EQ(Encode(facts()), Encode(before));
   EXPECT_EQ(machine().NextExpiry(), time_ms() + 1000);
   EXPECT_GT(Do(PutCommand("k2", "v")).version, before.last_version);
+}
+
+TEST_F(StateMachineTest, ImportsAndSortedLoadsWaitForTheFlushUnlessTheyHaveBlobs) {
+  const auto waits = [](const Command& command) {
+    MemDisk disk{MemDiskOptions{}};
+    auto opened = disk.OpenRows(Key(0, 1)).value();
+    const Engine& below = *opened;
+    PendingRows rows(std::move(opened), 1);
+    const auto machine = KvMachine::Open(rows, GenesisConfig()).value();
+    EXPECT_TRUE(machine->Apply({BatchDecree(Slot{1}, 1000, {command})}));
+    EXPECT_TRUE(machine->Apply({BatchDecree(Slot{2}, 1000, {})}));
+    return Dump(*below.View()).empty();
+  };
+  const Condition bulk{ConditionKind::kNone, kBulkVersion, {}};
+  EXPECT_FALSE(waits(PutCommand("k", "v")));
+  EXPECT_TRUE(waits(When(PutCommand("k", "v"), bulk)));
+  EXPECT_FALSE(waits(When(PutCommand("k", std::string(kMinBlobBytes, 'v')), bulk)));
+  Command load{CommandKind::kBatch};
+  for (int i = 100; i < 200; ++i) load.ops.push_back({.key = std::to_string(i)});
+  EXPECT_TRUE(waits(load));
+  std::swap(load.ops.front(), load.ops.back());
+  EXPECT_FALSE(waits(load));
 }
 
 TEST_F(StateMachineTest, DeferredRowsReachTheEngineWithTheSlotThatTheyDescribe) {

@@ -149,6 +149,7 @@ std::shared_ptr<RocksShared> MakeShared(const FileDiskOptions& options, const Pa
   shared.block_cache_bytes = options.block_cache_bytes;
   shared.write_buffer_bytes = options.write_buffer_bytes;
   shared.cache_charge_bytes = options.cache_charge_bytes;
+  shared.min_ingested_bytes = options.min_ingested_bytes;
   shared.background_threads = options.background_threads;
   shared.log = options.log;
   shared.files = options.files;

@@ -42,6 +42,7 @@ struct FileDiskOptions {
   std::uint64_t write_buffer_bytes = std::uint64_t{256} << 20;
   std::uint64_t cache_charge_bytes = 0;  // see RocksSharedOptions
   std::uint64_t max_reserve_file_bytes = FileReserve::kMaxFileBytes;
+  std::uint64_t min_ingested_bytes = std::uint64_t{1} << 20;  // see RocksSharedOptions
   LazyLimits lazy;
   int background_threads = 2;
   bool only_disk = true;         // of its process (FileLogOptions::in_spare_time)

@@ -28,6 +28,29 @@ std::unique_ptr<RowView> ViewOfChanges(const Layers& layers, RowLayer changes) {
   return std::make_unique<LayeredView>(RowLayers{std::move(changes)}, std::move(stored));
 }
 
+// Counts a frozen table of bulk work until its job has ended, or was dropped.
+class FrozenTableCount {
+ public:
+  FrozenTableCount(std::shared_ptr<RocksShared> shared, std::uint64_t bytes)
+      : shared_(std::move(shared)), bytes_(bytes) {
+    shared_->CountFrozenTable(0, bytes_);
+  }
+  ~FrozenTableCount() { shared_->CountFrozenTable(bytes_, 0); }
+  FrozenTableCount(const FrozenTableCount&) = delete;
+  FrozenTableCount& operator=(const FrozenTableCount&) = delete;
+
+ private:
+  const std::shared_ptr<RocksShared> shared_;
+  const std::uint64_t bytes_;
+};
+
+// Write reports why the database did not open, or keeps the rows until it does.
+Status Ingest(LazyDatabase& database, const RowTable& table) {
+  const auto engine = database.OpenForWriting();
+  if (!engine) return database.Write(table.Changes());
+  return (*engine)->database()->Ingest(table, database.options().staging);
+}
+
 class LazyEngine : public Engine {
  public:
   LazyEngine(std::shared_ptr<LazyDatabase> database, std::shared_ptr<LazyDatabases> all)
@@ -35,16 +58,30 @@ class LazyEngine : public Engine {
     all_->Add(*database_);
   }
   ~LazyEngine() override {
+    options().shared->CountGrowingTable(expected_bytes_, 0);
     all_->Remove(*database_);
     database_->Shutdown();
   }
 
   Status Write(RowBatch&& batch) override { return database_->Write(ChangesOf(batch)); }
   void WriteInBackground(std::shared_ptr<const RowTable> table, Done done) override {
+    if (table->bulk() && table->live_bytes() >= options().shared->min_ingested_bytes()) {
+      // On the pool of flushes, because it waits for the disk as they do.
+      auto count = std::make_shared<FrozenTableCount>(options().shared, table->bytes());
+      options().pools.jobs->Submit(options().use, [database = database_, table, count, done] {
+        done(Ingest(*database, *table));
+      });
+      return;
+    }
     options().pools.writes->Submit(
         options().use, [database = database_, table = std::move(table), done = std::move(done)] {
           done(database->Write(table->Changes()));
         });
+  }
+  bool ExpectTable(std::uint64_t bytes) override {
+    options().shared->CountGrowingTable(std::exchange(expected_bytes_, bytes), bytes);
+    // In the first two cases it goes to the memtable, and would be in memory three times.
+    return !options().filter->Get() && !DiskFull() && !options().shared->IsOverWriteBufferLimit();
   }
   bool Stalled() const override {
     const Layers layers = database_->layers();
@@ -161,6 +198,7 @@ class LazyEngine : public Engine {
 
   const std::shared_ptr<LazyDatabase> database_;
   const std::shared_ptr<LazyDatabases> all_;
+  std::uint64_t expected_bytes_ = 0;
 };
 
 }  // namespace

@@ -8,10 +8,9 @@
 #include <cstdint>
 #include <vector>
 
-namespace decree::store {
+#include "kv/engine/engine.h"
 
-// Rows of at least this size go into blob files.
-inline constexpr std::uint64_t kMinBlobBytes = std::uint64_t{8} << 10;
+namespace decree::store {
 
 struct BlobFileUsage {
   std::uint64_t live_bytes = 0;

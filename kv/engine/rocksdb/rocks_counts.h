@@ -28,6 +28,12 @@ class RocksCounts : public rocksdb::EventListener {
     for (const auto& blobs : flush.blob_file_addition_infos) flushed_ += blobs.total_blob_bytes;
     LookAt(*db);
   }
+  void OnExternalFileIngested(rocksdb::DB* db,
+                              const rocksdb::ExternalFileIngestionInfo& file) override {
+    const auto& table = file.table_properties;
+    flushed_ += table.data_size + table.index_size + table.filter_size;
+    LookAt(*db);
+  }
   void OnCompactionCompleted(rocksdb::DB* db, const rocksdb::CompactionJobInfo& merge) override {
     compacted_ += merge.stats.total_output_bytes + merge.stats.total_output_bytes_blob;
     LookAt(*db);

@@ -12,10 +12,12 @@
 #include <utility>
 #include <vector>
 
+#include "kv/base/mark.h"
 #include "kv/base/process_exit.h"
 #include "kv/engine/rocksdb/rocks_blobs.h"
 #include "kv/engine/rocksdb/rocks_files.h"
 #include "kv/engine/rocksdb/rocks_filter_pass.h"
+#include "kv/engine/rocksdb/rocks_ingest.h"
 #include "kv/engine/rocksdb/rocks_reserve_files.h"
 #include "kv/engine/rocksdb/rocks_snapshot.h"
 #include "kv/engine/rocksdb/rocks_statics.h"
@@ -61,6 +63,8 @@ bool FallsBehind(rocksdb::DB& db) {
 // in age, to keep the order of level 0.
 void MergeSmallTables(rocksdb::DB& db, RocksShared& shared) {
   constexpr std::uint64_t kMaxBytes = std::uint64_t{4} << 20;  // the flush waits for the merge
+  // After an ingestion the flush adds no table, and sorted data must stay apart from the facts.
+  if (Property(db, rocksdb::DB::Properties::kNumEntriesActiveMemTable) == 0) return;
   rocksdb::ColumnFamilyMetaData tables;
   db.GetColumnFamilyMetaData(&tables);
   const auto next = std::ssize(tables.levels.at(0).files) + 1;
@@ -185,6 +189,29 @@ Status RocksDatabase::Write(std::span<const RowChange> changes) {
   constexpr std::uint64_t kRowOverhead = 64;  // in a memtable, roughly
   written_bytes_ += writes.GetDataSize() + changes.size() * kRowOverhead;
   return Written(written);
+}
+
+Status RocksDatabase::Ingest(const RowTable& table, const std::string& staging) {
+  const std::vector<RowChange> rows = table.Changes();
+  // RocksDB 7.8 does not keep a filter's pass apart from an ingestion. A flush can wait for space.
+  if (filter_->Get() || disk_full() || !CanIngest(rows)) return Write(rows);
+  // An ingested file goes to the last level above the keys in its range. This one holds the first
+  // file in level 0.
+  if (bytes() == 0) {
+    const RowChange absent{rows.back().key, std::nullopt};
+    if (Status written = Write({&absent, 1}); !written) return written;
+  }
+  // The files are durable at once, so all earlier rows must be.
+  Status status = unflushed_bytes() > 0 ? Flush() : Status();
+  if (status) status = Written(IngestRows(*db_, *shared_, rows, table.arrived_sorted(), staging));
+  if (!status) {
+    // A memtable needs no descriptor and reads no damaged table.
+    const bool disk_failed = status.error() == Errc::kIo || status.error() == Errc::kNoSpace;
+    return disk_failed ? status : Write(rows);
+  }
+  SOMETIMES(table_ingested);
+  written_bytes_ += table.live_bytes();  // the next Flush fits the levels to this size
+  return {};
 }
 
 int RocksDatabase::Level0TriggerFor(bool checkpoint) {

@@ -34,6 +34,8 @@ class RocksDatabase {
   const std::string& path() const { return path_; }
   const std::shared_ptr<Files>& files() const { return shared_->files(); }
   Status Write(std::span<const RowChange> changes);
+  // As Write, but straight into table files if it can. They are built in the directory `staging`.
+  Status Ingest(const RowTable& table, const std::string& staging);
   // Returns when everything written before the call is durable.
   Status Flush(bool for_checkpoint = false);
   // False if a compaction is queued already. Otherwise the caller must arrange for Compact.

@@ -4,10 +4,13 @@
 
 #include <cstring>
 
+#include "kv/base/check.h"
 #include "kv/base/process_exit.h"
 
 namespace decree::store {
 namespace {
+
+thread_local std::set<std::string>* kept_links = nullptr;
 
 rocksdb::IOStatus Retryable(rocksdb::IOStatus status) {
   if (IsTooManyFiles(status)) status.SetRetryable(true);
@@ -102,5 +105,25 @@ rocksdb::IOStatus RocksFiles::NewDirectory(const std::string& path,
   *directory = std::make_unique<Directory>(std::move(*directory), IsCheckpoint(path));
   return opened;
 }
+
+rocksdb::IOStatus RocksFiles::LinkFile(const std::string& from, const std::string& to,
+                                       const rocksdb::IOOptions& options,
+                                       rocksdb::IODebugContext* debug) {
+  if (kept_links != nullptr) kept_links->insert(to);
+  return target()->LinkFile(from, to, options, debug);
+}
+
+rocksdb::IOStatus RocksFiles::DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
+                                         rocksdb::IODebugContext* debug) {
+  if (kept_links != nullptr && kept_links->contains(path)) return rocksdb::IOStatus::OK();
+  return target()->DeleteFile(path, options, debug);
+}
+
+KeepLinksScope::KeepLinksScope() {
+  DECREE_CHECK(kept_links == nullptr);
+  kept_links = &links_;
+}
+
+KeepLinksScope::~KeepLinksScope() { kept_links = nullptr; }
 
 }  // namespace decree::store

@@ -7,6 +7,7 @@
 #include <rocksdb/file_system.h>
 
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -42,6 +43,25 @@ class RocksFiles : public rocksdb::FileSystemWrapper {
   rocksdb::IOStatus NewDirectory(const std::string& path, const rocksdb::IOOptions& options,
                                  std::unique_ptr<rocksdb::FSDirectory>* directory,
                                  rocksdb::IODebugContext* debug) override;
+  rocksdb::IOStatus LinkFile(const std::string& from, const std::string& to,
+                             const rocksdb::IOOptions& options,
+                             rocksdb::IODebugContext* debug) override;
+  rocksdb::IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
+                               rocksdb::IODebugContext* debug) override;
+};
+
+// While it exists, this thread deletes no link that it has made. After a failed ingestion RocksDB
+// deletes the new tables, even if the manifest names them already. Its next opening removes those
+// that the manifest does not name.
+class KeepLinksScope {
+ public:
+  KeepLinksScope();
+  ~KeepLinksScope();
+  KeepLinksScope(const KeepLinksScope&) = delete;
+  KeepLinksScope& operator=(const KeepLinksScope&) = delete;
+
+ private:
+  std::set<std::string> links_;
 };
 
 // EMFILE or ENFILE, of this process or of the machine.

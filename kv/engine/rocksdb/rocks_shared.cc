@@ -142,11 +142,23 @@ std::shared_ptr<RocksThreads> RocksShared::MakeThreads() {
                           [this] { return CompactionPriority(); }});
 }
 
+std::uint64_t RocksShared::UnflushedBytes() const {
+  return write_buffers_->memory_usage() + growing_ + frozen_;
+}
+
+std::uint64_t RocksShared::GrowingBytes() const {
+  return write_buffers_->mutable_memtable_memory_usage() + growing_;
+}
+
+bool RocksShared::IsOverWriteBufferLimit() const {
+  return write_buffers_->enabled() && GrowingBytes() > options_.write_buffer_bytes;
+}
+
 IoPriority RocksShared::FlushPriority() const {
   // The node delays writes when the rows that wait for a flush reach a third of its limit. That
   // limit counts each row twice, because it is also in the log.
-  const std::size_t all = write_buffers_->memory_usage();
-  const std::size_t waiting = all - std::min(all, write_buffers_->mutable_memtable_memory_usage());
+  const std::uint64_t all = UnflushedBytes();
+  const std::uint64_t waiting = all - std::min(all, GrowingBytes());
   return waiting > all / 8 || disk_full() ? IoPriority::kUrgent : IoPriority::kHigh;
 }
 
@@ -274,7 +286,7 @@ void RocksShared::CountDatabases(int change) {
 }
 
 void RocksShared::Count(DiskCounts& counts) const {
-  counts.unflushed_bytes = write_buffers_->memory_usage();
+  counts.unflushed_bytes = UnflushedBytes();
   counts.cached_bytes = cache_->GetUsage();
   counts.flushed_bytes = counts_->flushed_bytes();
   counts.compacted_bytes = counts_->compacted_bytes();
@@ -287,8 +299,7 @@ void RocksShared::Count(DiskCounts& counts) const {
 }
 
 SpaceDemand RocksShared::Demand() const {
-  return {write_buffers_->memory_usage(), counts_->largest_database_bytes(),
-          counts_->flush_lacks_space()};
+  return {UnflushedBytes(), counts_->largest_database_bytes(), counts_->flush_lacks_space()};
 }
 
 void RocksShared::CountRowRead(std::chrono::nanoseconds took) { counts_->CountRowRead(took); }

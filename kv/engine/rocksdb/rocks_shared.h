@@ -49,6 +49,8 @@ struct RocksSharedOptions {
   SyncFailures sync_failures;
   // Each open database reduces the block cache by this much, down to a quarter of its size.
   std::uint64_t cache_charge_bytes = 0;
+  // A smaller table of bulk work is not worth files of its own.
+  std::uint64_t min_ingested_bytes = std::uint64_t{1} << 20;
   std::shared_ptr<FileReserve> reserve;  // none: lack of space stops a database
   std::shared_ptr<IoScheduler> scheduler = std::make_shared<IoScheduler>();
 };
@@ -71,6 +73,12 @@ class RocksShared {
   std::chrono::nanoseconds Now() const { return std::chrono::nanoseconds(env_->NowNanos()); }
   void Count(DiskCounts& counts) const;
   SpaceDemand Demand() const;
+  std::uint64_t min_ingested_bytes() const { return options_.min_ingested_bytes; }
+  // Tables of bulk work bypass the memtables, and count like them: while they grow, and while they
+  // wait to be written. Any thread.
+  void CountGrowingTable(std::uint64_t before, std::uint64_t now) { growing_ += now - before; }
+  void CountFrozenTable(std::uint64_t before, std::uint64_t now) { frozen_ += now - before; }
+  bool IsOverWriteBufferLimit() const;  // without what is being written
   bool disk_full() const;
   std::uint64_t spare_bytes() const;  // until the disk is full
   template <class Read>
@@ -100,6 +108,8 @@ class RocksShared {
  private:
   rocksdb::Options CommonOptions() const;
   void CountDatabases(int change);
+  std::uint64_t UnflushedBytes() const;
+  std::uint64_t GrowingBytes() const;  // those of them that nothing writes yet
   std::shared_ptr<RocksThreads> MakeThreads();
 
   const RocksSharedOptions options_;
@@ -115,6 +125,8 @@ class RocksShared {
   const std::shared_ptr<rocksdb::Env> read_only_env_;
   const std::shared_ptr<rocksdb::Env> env_;
   std::atomic<bool> blob_files_{false};
+  std::atomic<std::uint64_t> growing_{0};
+  std::atomic<std::uint64_t> frozen_{0};
   std::mutex databases_mutex_;
   int databases_ = 0;
 };

@@ -286,6 +286,7 @@ LoadOptions LoadOf(Random& random, std::uint64_t seed, bool splits) {
   }
   load = WithRangesAndLocks(WithTransactions(WithManyReads(load, seed), seed), seed);
   if (splits) load.transactions.backups *= 2;
+  load.bulk = seed % 2 == 1;
   return load;
 }
 

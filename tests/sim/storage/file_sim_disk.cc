@@ -469,6 +469,7 @@ class FileSimDisk : public SimDisk {
     if (Random dice(options_.seed); dice.Chance(0.8)) {
       rocks.block_cache_bytes = dice.Between(1, 64) << 10;
       rocks.lazy = {dice.Between(100, 20'000), std::chrono::seconds(dice.Below(3))};
+      rocks.min_ingested_bytes = dice.Between(1, 1'000);
     }
     // A job may create a database, and RocksDB reads clocks where it opens.
     rocks.later = [later](Task job) {

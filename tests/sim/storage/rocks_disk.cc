@@ -26,6 +26,7 @@ Result<std::unique_ptr<store::Disk>> OpenRocksDisk(RocksDiskOptions options) {
   disk.segment_bytes = std::uint64_t{64} << 10;
   disk.log_goal_bytes = options.log_goal_bytes;
   disk.block_cache_bytes = options.block_cache_bytes;
+  disk.min_ingested_bytes = options.min_ingested_bytes;
   disk.lazy = options.lazy;
   disk.max_reserve_file_bytes = std::uint64_t{4} << 10;
   disk.open_files = 4096;

@@ -16,6 +16,7 @@ struct RocksDiskOptions {
   std::shared_ptr<SimFs> fs;
   std::uint64_t log_goal_bytes = std::uint64_t{256} << 20;
   std::uint64_t block_cache_bytes = std::uint64_t{4} << 20;
+  std::uint64_t min_ingested_bytes = 1;
   store::LazyLimits lazy;
   std::function<void(Task)> later;        // runs a task of the log, or a job of the disk, later
   std::function<void(Task)> rocks_later;  // runs a job of RocksDB later: never within the call

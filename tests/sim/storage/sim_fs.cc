@@ -119,7 +119,7 @@ int SimFs::Size(const FsNode& file, std::uint64_t* size) const {
 
 int SimFs::Sync(FsNode& file) {
   if (dead_ || Dies()) return EIO;
-  if (std::exchange(fail_next_sync_, false)) {
+  if (SyncFails()) {
     for (auto& [index, sector] : file.dirty) sector.lost = true;
     return EIO;
   }
@@ -256,7 +256,7 @@ int SimFs::SyncDirectory(const std::string& path) {
   if (dead_ || Dies()) return EIO;
   const FsNodePtr directory = Find(path);
   if (!directory) return ENOENT;
-  if (std::exchange(fail_next_sync_, false)) {
+  if (SyncFails()) {
     return EIO;
   }
   const auto here = [&](const Entry& entry) { return entry.directory == directory; };

@@ -79,7 +79,8 @@ class SimFs {
   // ---- faults ----
   // The next sync fails, and the kernel takes what it should have written for clean: no later sync
   // writes it, unless it is written again.
-  void FailNextSync() { fail_next_sync_ = true; }
+  void FailNextSync() { FailSyncAfter(0); }
+  void FailSyncAfter(std::uint64_t syncs) { syncs_until_failure_ = syncs + 1; }
   void SetFull(bool full) { full_ = full; }  // nothing can grow
   // Flips one bit of a file whose path contains `files`, on the disk and in what is cached. The
   // path; empty: there is no such file.
@@ -116,6 +117,7 @@ class SimFs {
   static bool Depends(const Change& later, const Change& earlier);
   void Commit(std::vector<bool> which);
   bool Dies();
+  bool SyncFails() { return syncs_until_failure_ != 0 && --syncs_until_failure_ == 0; }
   std::shared_ptr<SimFs> Successor();
   bool Survives(const Change& change, std::map<const FsNode*, bool>& over);
   void LoseNames(Survivors survivors);
@@ -130,7 +132,7 @@ class SimFs {
   const std::uint64_t capacity_;
   bool dead_ = false;
   bool full_ = false;
-  bool fail_next_sync_ = false;
+  std::uint64_t syncs_until_failure_ = 0;  // 0: none is due
   std::string damage_next_read_;
   std::uint64_t calls_left_ = 0;  // 0: no death is due
   std::function<void()> died_;

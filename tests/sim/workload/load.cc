@@ -295,6 +295,8 @@ Operation Load::Draw(const Client& client) {
     MakePut(client, operation);
   }
   operation.condition = DrawCondition(operation.key);
+  operation.bulk = options_.bulk && operation.kind == OperationKind::kPut &&
+                   operation.condition.kind == ConditionKind::kNone;
   return operation;
 }
 

@@ -45,6 +45,7 @@ struct LoadOptions {
   bool ranges = false;  // RangeLoad
   bool locks = false;   // LockLoad
   bool local_readers = false;
+  bool bulk = false;  // unconditional puts are marked as those of an import
 };
 
 class Load {
