@@ -7,8 +7,8 @@ from typing import NamedTuple
 from . import (bulk, busy_watch, capacity, contention, distance, embedded, expiry, failover, floor,
                harness, http_rates, idle, large_shard, memory, move, native, overload, peers,
                placement, python_writes, range_commit, ranges, rates, read_leases, rebalance,
-               request_cpu, restart, scale_out, small, space, split, tail, tenfold, tombstones,
-               watch)
+               request_cpu, restart, restore, scale_out, small, space, split, tail, tenfold,
+               tombstones, watch)
 from .rebalance import Scenario
 from .report import Figure, Report, number
 from .subject import Step, Subject
@@ -111,6 +111,8 @@ ROWS = {
     "expiry-1": Row((expiry.beside_one_connection,)),
     "bulk-alone": Row((bulk.alone,), max_rounds=None),
     "bulk": Row((bulk.all_kinds,)),
+    "restore": Row((restore.cpu_time,), max_rounds=None, default=False),
+    "restore-nodes": Row((restore.more_nodes,), max_rounds=None, default=False),
     "prefix-delete-1": Row((functools.partial(bulk.delete, 1),)),
     "prefix-delete-64": Row((functools.partial(bulk.delete, 64),)),
     "space": Row((space.measure,)),
