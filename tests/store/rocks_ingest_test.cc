@@ -7,9 +7,9 @@
 #include <filesystem>
 #include <set>
 #include <string>
-#include <thread>
 #include <vector>
 
+#include "kv/base/random.h"
 #include "kv/engine/pending_rows.h"
 #include "kv/engine/rocksdb/rocks_checksum.h"
 #include "kv/engine/rocksdb/rocks_engine.h"
@@ -62,28 +62,58 @@ class RocksIngestTest : public testing::Test {
     return database->db().Get({}, key, &value).ok() ? value : "-";
   }
 
+  const std::string noise = [] {
+    Random random(1);
+    std::string bytes(5000, '\0');  // a block holds one, so compression finds no repetition
+    for (char& byte : bytes) byte = static_cast<char>(random.Next());
+    return bytes;
+  }();
   TempDir dir;
   std::shared_ptr<RocksShared> shared = std::make_shared<RocksShared>(RocksSharedOptions());
   std::shared_ptr<RocksDatabase> database;
 };
 
-TEST_F(RocksIngestTest, SortedDataIsNeverRewrittenAndSkipsNoLevel) {
-  constexpr int kParts = 8;
-  for (int part = 0; part < kParts; ++part) {
-    Ingest(SortedLoad(part));
-    while (database->NeedsCompaction()) std::this_thread::yield();
-  }
-  EXPECT_EQ(Levels().substr(2), "00000");
-  int data_files = 0;
-  for (const auto& level : Files().levels) {
-    for (const auto& file : level.files) data_files += file.largestkey.starts_with('d') ? 1 : 0;
-  }
-  EXPECT_EQ(data_files, kParts);
-  EXPECT_NE(Levels().at(1), '0');
-  EXPECT_EQ(Stored(LoadedKey(0)) + Stored(LoadedKey(79)) + Stored("mfacts"), "valuevalue7");
-  EXPECT_EQ(ChecksumsOf(database->db(), "rows")->size(), Files().file_count);
+TEST_F(RocksIngestTest, SortedDataGoesToTheLastLevelAndFactsToTheFirst) {
+  Ingest(SortedLoad(0));
+  Ingest(SortedLoad(1));
+  EXPECT_EQ(Levels(), "3000002");
+  EXPECT_EQ(Stored(LoadedKey(0)) + Stored(LoadedKey(79)) + Stored("mfacts"), "valuevalue1");
+  EXPECT_EQ(ChecksumsOf(database->db(), "rows")->size(), 5U);
   EXPECT_TRUE(database->Verify());
   EXPECT_GT(shared->counts().flushed_bytes(), 0U);
+}
+
+TEST_F(RocksIngestTest, OtherWritesLiftTheLoadWithoutRewritingIt) {
+  Ingest(SortedLoad(0, noise));
+  EXPECT_FALSE(database->QueueLift());
+  RowBatch newer = SortedLoad(0, noise);
+  newer.erase(newer.begin());
+  ASSERT_TRUE(database->Write(ChangesOf(newer)));
+  ASSERT_TRUE(database->Flush());
+  ASSERT_TRUE(database->QueueLift());
+  ASSERT_TRUE(database->LiftIfIdle());
+  EXPECT_EQ(Levels(), "3100000");
+  EXPECT_EQ(shared->counts().compacted_bytes(), 0U);
+  EXPECT_EQ(ChecksumsOf(database->db(), "rows")->size(), 4U);
+  EXPECT_EQ(Stored(LoadedKey(0)), noise);
+}
+
+TEST_F(RocksIngestTest, ACompactionAfterALoadPassesNoEmptyLevels) {
+  Ingest(SortedLoad(0));
+  ASSERT_TRUE(database->Write(ChangesOf(SortedLoad(1, noise))));
+  ASSERT_TRUE(database->Compact());
+  EXPECT_EQ(Levels(), "0200000");
+  EXPECT_LT(shared->counts().compacted_bytes(), 3 * noise.size() * kLoadedKeys);
+}
+
+TEST_F(RocksIngestTest, KeysBetweenThoseOfALoadStartNoLevelOfTheirOwn) {
+  Ingest(SortedLoad(0));
+  RowBatch between;
+  for (const char letter : std::string("abcdefghij"))
+    between.push_back({LoadedKey(5) + letter, "v"});
+  between.push_back({"mfacts", "1"});
+  Ingest(between);
+  EXPECT_EQ(Levels(), "3000001");
 }
 
 TEST_F(RocksIngestTest, ScatteredRowsAreOneFileOfTheFirstLevel) {
@@ -204,7 +234,7 @@ TEST(IngestPowerTest, AFailedSyncLeavesADatabaseThatOpens) {
     replica.RestartWithoutFailureMark();
     EXPECT_GE(replica.CountParts(), 1) << "after sync " << syncs;
   }
-  EXPECT_GE(failures, 5);  // three tables, their directory and the manifest
+  EXPECT_GE(failures, 4);  // two tables, their directory and the manifest
 }
 
 TEST(IngestMemoryTest, AGrowingTableCountsAmongTheUnflushedRowsOfItsDisk) {

@@ -18,6 +18,7 @@
 #include "kv/engine/rocksdb/rocks_files.h"
 #include "kv/engine/rocksdb/rocks_filter_pass.h"
 #include "kv/engine/rocksdb/rocks_ingest.h"
+#include "kv/engine/rocksdb/rocks_last_level.h"
 #include "kv/engine/rocksdb/rocks_reserve_files.h"
 #include "kv/engine/rocksdb/rocks_snapshot.h"
 #include "kv/engine/rocksdb/rocks_statics.h"
@@ -63,8 +64,6 @@ bool FallsBehind(rocksdb::DB& db) {
 // in age, to keep the order of level 0.
 void MergeSmallTables(rocksdb::DB& db, RocksShared& shared) {
   constexpr std::uint64_t kMaxBytes = std::uint64_t{4} << 20;  // the flush waits for the merge
-  // After an ingestion the flush adds no table, and sorted data must stay apart from the facts.
-  if (Property(db, rocksdb::DB::Properties::kNumEntriesActiveMemTable) == 0) return;
   rocksdb::ColumnFamilyMetaData tables;
   db.GetColumnFamilyMetaData(&tables);
   const auto next = std::ssize(tables.levels.at(0).files) + 1;
@@ -203,7 +202,10 @@ Status RocksDatabase::Ingest(const RowTable& table, const std::string& staging) 
   }
   // The files are durable at once, so all earlier rows must be.
   Status status = unflushed_bytes() > 0 ? Flush() : Status();
-  if (status) status = Written(IngestRows(*db_, *shared_, rows, table.arrived_sorted(), staging));
+  if (status) {
+    const std::lock_guard lock(last_level_mutex_);
+    status = Written(IngestRows(*db_, *shared_, rows, table.arrived_sorted(), staging));
+  }
   if (!status) {
     // A memtable needs no descriptor and reads no damaged table.
     const bool disk_failed = status.error() == Errc::kIo || status.error() == Errc::kNoSpace;
@@ -252,6 +254,7 @@ Status RocksDatabase::Flush(bool for_checkpoint) {
     if (flushed) flushed = Written(sizing_.LowerTrigger(trigger));
   }
   has_blobs_ = Property(*db_, rocksdb::DB::Properties::kNumBlobFiles) > 0;
+  lift_due_ = shared_->has_threads() && IsLiftDue(*db_);
   ++flushes_;
   return flushed;
 }
@@ -308,8 +311,16 @@ Status RocksDatabase::CollectBlobs() {
   return files > 0 ? Rewrite(files) : Status();
 }
 
+// Otherwise the next flush asks again.
+Status RocksDatabase::LiftIfIdle() { return NeedsCompaction() || disk_full() ? Status() : Lift(); }
+
+Status RocksDatabase::Lift() {
+  const std::lock_guard lock(last_level_mutex_);
+  return closing_ ? EngineClosed(*this) : CompactionResult(LiftLastLevel(*db_, closing_));
+}
+
 Status RocksDatabase::Rewrite(std::size_t blob_files) {
-  if (closing_) return EngineClosed(*this);
+  if (Status lifted = Lift(); !lifted) return lifted;
   if (Status flushed = Flush(); !flushed) return flushed;
   // Drawing on the reserve stops writes. But each group rewrites the tables, so it cannot be tiny.
   const std::uint64_t tables = Property(*db_, rocksdb::DB::Properties::kLiveSstFilesSize);
@@ -457,6 +468,7 @@ void RocksEngine::SubmitCompaction(Status (RocksDatabase::*compact)(), Done done
 
 void RocksEngine::Flush(Done done) {
   if (database_->QueueBlobCollection()) SubmitCompaction(&RocksDatabase::CollectBlobs, nullptr);
+  if (database_->QueueLift()) SubmitCompaction(&RocksDatabase::LiftIfIdle, nullptr);
   const auto shared_done = std::make_shared<Done>(std::move(done));
   const bool queued = pools_.jobs->Submit(database_->use(), [database = database_, shared_done] {
     if (!database->use()->engine_alive()) return (*shared_done)(EngineClosed(*database));

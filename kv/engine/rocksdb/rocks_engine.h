@@ -5,6 +5,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <mutex>
 #include <string>
 
 #include "kv/engine/engine.h"
@@ -44,6 +45,9 @@ class RocksDatabase {
   // As QueueCompaction, for CollectBlobs. Also false if there are no blob files.
   bool QueueBlobCollection() { return has_blobs_ && !collection_queued_.exchange(true); }
   Status CollectBlobs();  // as Compact, but only if enough of the blob files is garbage
+  // As QueueCompaction, for LiftIfIdle (rocks_last_level.h).
+  bool QueueLift() { return lift_due_.exchange(false); }
+  Status LiftIfIdle();
   // Call FilterStep until it fails or the pass has finished. While the pass exists, the database
   // needs compaction.
   std::shared_ptr<FilterPass> NewFilterPass();
@@ -74,6 +78,7 @@ class RocksDatabase {
  private:
   int Level0TriggerFor(bool checkpoint);  // of the flush that is about to run
   Status Rewrite(std::size_t blob_files);  // all tables, and so many of the oldest blob files
+  Status Lift();
   Status RewriteUpTo(std::uint64_t last_blob_file);
   Status CompactionResult(const rocksdb::Status& status) const;
 
@@ -94,6 +99,8 @@ class RocksDatabase {
   std::atomic<bool> compaction_queued_{false};
   std::atomic<bool> has_blobs_{false};  // as of the opening or the last flush
   std::atomic<bool> collection_queued_{false};
+  std::atomic<bool> lift_due_{false};  // as of the last flush
+  std::mutex last_level_mutex_;        // RocksDB 7.8 does not keep a lift and an ingestion apart
   const std::shared_ptr<const void> pass_token_ = std::make_shared<char>();  // each pass holds it
   std::atomic<bool> closing_{false};
 };

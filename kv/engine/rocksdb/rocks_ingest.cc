@@ -11,6 +11,7 @@
 
 #include "kv/base/check.h"
 #include "kv/engine/rocksdb/rocks_files.h"
+#include "kv/engine/rocksdb/rocks_last_level.h"
 
 namespace decree::store {
 namespace {
@@ -37,15 +38,13 @@ std::optional<bool> HasKeysAmong(rocksdb::DB& db, RowSpan rows) {
 
 // Every table rewrites the facts, so a file with both data and facts overlaps all others and has to
 // be compacted. Data that is compacted anyway shares the file, as RocksDB counts those of level 0.
-//
-// A file that overlaps nothing would go to the last level, and each manual compaction would then
-// rewrite the later rows once for every empty level above it. RocksDB has no option for the level,
-// but it keeps a file in level 0 if it follows two that overlap. So one fact is written twice.
 std::vector<RowSpan> SplitIntoFiles(rocksdb::DB& db, RowSpan rows, bool arrived_sorted) {
   const RowSpan data = LeadingRowsOfOneKind(rows);
   const RowSpan facts = rows.subspan(data.size());
-  if (!arrived_sorted || facts.empty() || HasKeysAmong(db, data).value_or(true)) return {rows};
-  return {facts, facts.last(1), data};
+  const bool apart = arrived_sorted && !facts.empty() &&
+                     FitsLastLevel(db, data.front().key, data.back().key) &&
+                     !HasKeysAmong(db, data).value_or(true);
+  return apart ? std::vector{data, facts} : std::vector{rows};
 }
 
 rocksdb::Status WriteTableFile(const rocksdb::Options& options, RowSpan rows,

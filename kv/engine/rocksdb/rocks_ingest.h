@@ -1,6 +1,6 @@
 // Writes rows straight into table files and adds those to a database, past its memtable. Data rows
-// that replace none and arrived sorted get a file of their own, which RocksDB moves down its levels
-// without rewriting it.
+// that replace none and arrived sorted get a file of their own, which no compaction rewrites
+// (rocks_last_level.h).
 #pragma once
 
 #include <rocksdb/db.h>

@@ -73,6 +73,7 @@ class RocksShared {
   std::chrono::nanoseconds Now() const { return std::chrono::nanoseconds(env_->NowNanos()); }
   void Count(DiskCounts& counts) const;
   SpaceDemand Demand() const;
+  bool has_threads() const { return threads_ != nullptr; }  // which manual compactions need
   std::uint64_t min_ingested_bytes() const { return options_.min_ingested_bytes; }
   // Tables of bulk work bypass the memtables, and count like them: while they grow, and while they
   // wait to be written. Any thread.

@@ -1,0 +1,58 @@
+#include "kv/engine/rocksdb/rocks_last_level.h"
+
+#include <rocksdb/metadata.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+#include "kv/engine/rocksdb/rocks_sizing.h"
+
+namespace decree::store {
+namespace {
+
+std::vector<rocksdb::LevelMetaData> LevelsOf(rocksdb::DB& db) {
+  rocksdb::ColumnFamilyMetaData tables;
+  db.GetColumnFamilyMetaData(&tables);
+  return std::move(tables.levels);
+}
+
+bool CanLift(const std::vector<rocksdb::LevelMetaData>& levels) {
+  return !levels.back().files.empty() && levels.at(levels.size() - 2).files.empty();
+}
+
+}  // namespace
+
+bool FitsLastLevel(rocksdb::DB& db, std::string_view first, std::string_view last) {
+  const std::vector<rocksdb::LevelMetaData> levels = LevelsOf(db);
+  const auto is_empty = [](const rocksdb::LevelMetaData& level) { return level.files.empty(); };
+  const auto overlaps = [&](const rocksdb::SstFileMetaData& table) {
+    return table.smallestkey <= last && first <= table.largestkey;
+  };
+  return std::all_of(levels.begin() + 2, levels.end() - 1, is_empty) &&
+         std::ranges::none_of(levels.back().files, overlaps);
+}
+
+bool IsLiftDue(rocksdb::DB& db) {
+  const std::vector<rocksdb::LevelMetaData> levels = LevelsOf(db);
+  std::uint64_t newer = 0;
+  for (auto level = levels.begin(); level != levels.end() - 1; ++level) newer += level->size;
+  return CanLift(levels) && newer >= std::min(levels.back().size / 4, RocksSizing::kLevel1Bytes);
+}
+
+// RocksDB offers this only as the end of a manual compaction, which here covers a single key.
+rocksdb::Status LiftLastLevel(rocksdb::DB& db, std::atomic<bool>& cancelled) {
+  const std::vector<rocksdb::LevelMetaData> levels = LevelsOf(db);
+  if (!CanLift(levels)) return rocksdb::Status::OK();
+  rocksdb::CompactRangeOptions options;
+  options.change_level = true;
+  options.exclusive_manual_compaction = false;
+  options.allow_write_stall = true;
+  options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kSkip;
+  options.canceled = &cancelled;
+  const rocksdb::Slice key(levels.back().files.front().smallestkey);
+  return db.CompactRange(options, &key, &key);
+}
+
+}  // namespace decree::store
