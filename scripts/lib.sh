@@ -51,13 +51,13 @@ with_fast_malloc() {
 configure_and_build() {
   local preset=$1 directory=$2
   shift 2
-  local log options=()
+  local log options=("-DDECREE_CLANG_TESTS=${DECREE_CLANG_TESTS:-OFF}")
   while [[ ${1:-} == -D* ]]; do
     options+=("$1")
     shift
   done
   log=$(mktemp)
-  if ! cmake --preset "$preset" -B "$directory" ${options[@]+"${options[@]}"} >"$log" 2>&1; then
+  if ! cmake --preset "$preset" -B "$directory" "${options[@]}" >"$log" 2>&1; then
     cat "$log" >&2
     rm -f "$log"
     return 1

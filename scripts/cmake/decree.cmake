@@ -150,10 +150,25 @@ function(decree_threads)
   endforeach()
 endfunction()
 
-# decree_test(NAME SOURCES... [DEPS ...]): a gtest program registered with ctest as one test.
+# decree_test_code(TARGET [INSTRUMENTED]): DECREE_CLANG_TESTS applies to it. CI's ASan build then
+# instruments it only if asked to, which suits tests of code in headers.
+function(decree_test_code target)
+  if(DECREE_CLANG_TESTS AND (NOT DECREE_SANITIZE OR (DECREE_SANITIZE_SHARE AND NOT ARGN)))
+    set_target_properties(${target} PROPERTIES
+      CXX_COMPILER_LAUNCHER ${DECREE_SOURCE_DIR}/scripts/cmake/clang-for-tests.sh)
+  endif()
+endfunction()
+
+# decree_test(NAME [INSTRUMENTED] SOURCES... [DEPS ...]): a gtest program registered with ctest as
+# one test.
 function(decree_test name)
-  cmake_parse_arguments(ARG "" "" "SOURCES;DEPS" ${ARGN})
+  cmake_parse_arguments(ARG "INSTRUMENTED" "" "SOURCES;DEPS" ${ARGN})
   add_executable(${name})
+  if(ARG_INSTRUMENTED)
+    decree_test_code(${name} INSTRUMENTED)
+  else()
+    decree_test_code(${name})
+  endif()
   decree_bundle(${name} main ${ARG_SOURCES})
   if(NOT DECREE_UNIT_TESTS)
     set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)

@@ -1,7 +1,7 @@
 decree_alone(pause_free_clock.cc)
 set(fixtures fake_server.cc fake_store.cc pause_free_clock.cc)
 file(GLOB sources CONFIGURE_DEPENDS *_test.cc)
-decree_test(client_test SOURCES ${sources} ${fixtures} DEPS decree_client)
+decree_test(client_test INSTRUMENTED SOURCES ${sources} ${fixtures} DEPS decree_client)
 
 # Commands in the test's own process.
 file(GLOB cli_sources CONFIGURE_DEPENDS cli/*_test.cc)

@@ -25,6 +25,7 @@ foreach(target ${fuzz_targets})
   target_link_libraries(${object} PUBLIC ${${target}_deps} PRIVATE decree_warnings)
   target_compile_definitions(${object} PRIVATE ${asio_as_compiled})
   target_compile_options(${object} PRIVATE -O0)  # as tests; the product keeps its own
+  decree_test_code(${object} INSTRUMENTED)
   list(APPEND objects ${object})
 endforeach()
 decree_test(fuzz_test SOURCES fuzz_test.cc fuzz_target.cc DEPS ${objects})

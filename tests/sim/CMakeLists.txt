@@ -16,12 +16,16 @@ file(GLOB_RECURSE test_sources CONFIGURE_DEPENDS *_test.cc)
 decree_test(sim_test SOURCES ${test_sources} DEPS decree_sim_world)
 decree_in_every_stage(sim_test)
 set_tests_properties(sim_test PROPERTIES COST 500)  # the longest under a sanitizer: first
-if(DECREE_SANITIZE)  # in two halves, or one core would be idle at the end
+if(DECREE_SANITIZE)  # in two parts, or one core would be idle at the end
+  set(parts 2)
+  if(DECREE_SANITIZE_SHARE)
+    set(parts 8)  # The six that CI leaves out would take up to 13 minutes of CPU time.
+  endif()
   add_test(NAME sim_test_2 COMMAND sim_test --gtest_brief=1)
   set_tests_properties(sim_test_2 PROPERTIES LABELS unit COST 500
-    ENVIRONMENT "${DECREE_TEST_ENVIRONMENT};GTEST_TOTAL_SHARDS=2;GTEST_SHARD_INDEX=1")
+    ENVIRONMENT "${DECREE_TEST_ENVIRONMENT};GTEST_TOTAL_SHARDS=${parts};GTEST_SHARD_INDEX=1")
   set_tests_properties(sim_test PROPERTIES
-    ENVIRONMENT "${DECREE_TEST_ENVIRONMENT};GTEST_TOTAL_SHARDS=2;GTEST_SHARD_INDEX=0")
+    ENVIRONMENT "${DECREE_TEST_ENVIRONMENT};GTEST_TOTAL_SHARDS=${parts};GTEST_SHARD_INDEX=0")
 else()
   # Every fault, every stage of a move and every seed that once failed: too long for the quick run.
   set(exhaustive "Every/FaultsTest.*:EveryStage/*:SeedsTest.SeedsThatFailedOnce*")
