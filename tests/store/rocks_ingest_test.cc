@@ -15,6 +15,7 @@
 #include "kv/engine/rocksdb/rocks_engine.h"
 #include "kv/engine/row_table.h"
 #include "tests/store/disk_lives.h"
+#include "tests/store/system_call_faults.h"
 #include "tests/store/temp_dir.h"
 #include "tests/store/test_disk.h"
 
@@ -96,6 +97,15 @@ TEST_F(RocksIngestTest, OtherWritesLiftTheLoadWithoutRewritingIt) {
   EXPECT_EQ(shared->counts().compacted_bytes(), 0U);
   EXPECT_EQ(ChecksumsOf(database->db(), "rows")->size(), 4U);
   EXPECT_EQ(Stored(LoadedKey(0)), noise);
+}
+
+TEST_F(RocksIngestTest, AFailedSyncOfALiftFailsTheNextFlush) {
+  Ingest(SortedLoad(0));
+  {
+    const SystemCallFaults faults([](const SystemCall& call) { return call.syncs() ? EIO : 0; });
+    EXPECT_FALSE(database->LiftIfIdle());
+  }
+  EXPECT_FALSE(database->Flush());
 }
 
 TEST_F(RocksIngestTest, ACompactionAfterALoadPassesNoEmptyLevels) {

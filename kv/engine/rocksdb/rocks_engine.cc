@@ -159,6 +159,7 @@ RocksDatabase::RocksDatabase(std::string path, std::unique_ptr<rocksdb::DB> db, 
       use_(std::move(use)),
       filter_(std::move(filter)),
       has_blobs_(Property(*db_, rocksdb::DB::Properties::kNumBlobFiles) > 0) {
+  lift_due_ = shared_->has_threads() && IsLiftDue(*db_);
   use_->DatabaseOpened();
   shared_->OnDatabaseOpened();
   shared_->counts().LookAt(*db_);
@@ -203,7 +204,9 @@ Status RocksDatabase::Ingest(const RowTable& table, const std::string& staging) 
   // The files are durable at once, so all earlier rows must be.
   Status status = unflushed_bytes() > 0 ? Flush() : Status();
   if (status) {
-    const std::lock_guard lock(last_level_mutex_);
+    // A lift may wait for the compactions of other replicas, and this thread serves all flushes.
+    const std::unique_lock lock(last_level_mutex_, std::try_to_lock);
+    if (!lock) return Write(rows);
     status = Written(IngestRows(*db_, *shared_, rows, table.arrived_sorted(), staging));
   }
   if (!status) {
@@ -234,6 +237,7 @@ int RocksDatabase::Level0TriggerFor(bool checkpoint) {
 }
 
 Status RocksDatabase::Flush(bool for_checkpoint) {
+  if (lift_failed_) return Error(Errc::kIo, path_ + ": a write to the manifest has failed");
   // RocksDB retries a flush that lacked a descriptor or space. In version 11 that retry waits
   // for all other flush requests, so repeating ours would postpone it forever.
   if (flush_refused_ && Property(*db_, rocksdb::DB::Properties::kNumImmutableMemTable) > 0) {
@@ -316,7 +320,14 @@ Status RocksDatabase::LiftIfIdle() { return NeedsCompaction() || disk_full() ? S
 
 Status RocksDatabase::Lift() {
   const std::lock_guard lock(last_level_mutex_);
-  return closing_ ? EngineClosed(*this) : CompactionResult(LiftLastLevel(*db_, closing_));
+  if (closing_) return EngineClosed(*this);
+  Status lifted = CompactionResult(LiftLastLevel(*db_, closing_));
+  // RocksDB goes on after this write to its manifest has failed, but the disk must not (P8).
+  if (!lifted && lifted.error() == Errc::kIo) {
+    lift_failed_ = true;
+    shared_->OnFailure(lifted.error());
+  }
+  return lifted;
 }
 
 Status RocksDatabase::Rewrite(std::size_t blob_files) {

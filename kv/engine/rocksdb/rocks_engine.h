@@ -99,7 +99,8 @@ class RocksDatabase {
   std::atomic<bool> compaction_queued_{false};
   std::atomic<bool> has_blobs_{false};  // as of the opening or the last flush
   std::atomic<bool> collection_queued_{false};
-  std::atomic<bool> lift_due_{false};  // as of the last flush
+  std::atomic<bool> lift_due_{false};  // as of the opening or the last flush
+  std::atomic<bool> lift_failed_{false};
   std::mutex last_level_mutex_;        // RocksDB 7.8 does not keep a lift and an ingestion apart
   const std::shared_ptr<const void> pass_token_ = std::make_shared<char>();  // each pass holds it
   std::atomic<bool> closing_{false};

@@ -17,8 +17,9 @@ bool FitsLastLevel(rocksdb::DB& db, std::string_view first, std::string_view las
 
 bool IsLiftDue(rocksdb::DB& db);
 
-// Moves the last level's files, if it has any, without rewriting them. Flushes wait meanwhile, and
-// it waits for the running compactions. No ingestion may run.
+// Moves the last level's files, if it has any. Only if its first key was written again are the
+// tables around that key rewritten. Flushes wait meanwhile, and it waits for the running
+// compactions. No ingestion may run.
 rocksdb::Status LiftLastLevel(rocksdb::DB& db, std::atomic<bool>& cancelled);
 
 }  // namespace decree::store
