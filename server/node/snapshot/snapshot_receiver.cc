@@ -17,6 +17,7 @@ namespace {
 constexpr Duration kFetchRetry = 200ms;
 constexpr Duration kPartialLife = 60s;
 constexpr int kMaxReferralFailures = 2;  // then the referring member must serve the snapshot
+constexpr int kMaxDoublings = 16;
 
 // What a planted bug takes out of a snapshot: deletes of the rows of its session table.
 store::RowBatch SessionRows(const store::Engine& engine) {
@@ -53,7 +54,7 @@ void SnapshotReceiver::OnNeeded(const consensus::SnapshotNeed& need, std::uint64
   fetch_ = std::make_unique<SnapshotFetch>(
       context_.env(), disk_, context_.key(),
       SnapshotFetch::Source{need.from, avoid_, referral_failures_ >= kMaxReferralFailures,
-                            in_chunks_, context_.group(), shard_bytes_},
+                            unanswered_opens_ > 0, context_.group(), shard_bytes_},
       std::exchange(partial_, {}), reservation_,
       [this](Result<std::unique_ptr<store::Staging>> staged) { OnFetched(std::move(staged)); });
   fetch_->SetPace(pace_);
@@ -76,13 +77,15 @@ void SnapshotReceiver::ExpireHold() {
 
 // An unresponsive source is abandoned as soon as another member offers to serve. Waiting for the
 // calls to time out would take much longer. For the same reason a voter, without which the shard
-// may have no quorum, repeats an unanswered open. It does so once, as the source may just be slow.
+// may have no quorum, repeats an unanswered open. It waits twice as long each time, as the source
+// may just be slow.
 bool SnapshotReceiver::FetchIsStuck(const consensus::SnapshotNeed& need) const {
   const Duration timeout = 3 * context_.config().consensus.election_max;
   const std::optional<Instant> asked = fetch_->asked_at();
   if (!asked || context_.Now() - *asked <= timeout) return false;
   if (fetch_->asked_first() != need.from.id) return true;
-  return fetch_->opening() && !in_chunks_ && replica_.config().IsVoter(context_.key().replica);
+  return fetch_->opening() && replica_.config().IsVoter(context_.key().replica) &&
+         context_.Now() - *asked > timeout * (1 << unanswered_opens_);
 }
 
 // The received files and their reservation are kept for the next fetch; a timer frees them if none
@@ -92,7 +95,7 @@ void SnapshotReceiver::DropFetch(bool gone) {
   DECREE_CHECK(fetch_ && !partial_.staging);
   if (!gone) avoid_ = fetch_->source();
   if (fetch_->source() != fetch_->asked_first()) ++referral_failures_;
-  in_chunks_ = in_chunks_ || fetch_->unanswered();
+  if (fetch_->unanswered()) unanswered_opens_ = std::min(unanswered_opens_ + 1, kMaxDoublings);
   partial_ = fetch_->TakePartial();
   fetch_.reset();
   auto discard = context_.Guard([this, number = ++partials_] {
@@ -112,7 +115,7 @@ void SnapshotReceiver::OnFetched(Result<std::unique_ptr<store::Staging>> staged)
   const Slot at_least = fetch_->at_least();
   if (staged) {
     avoid_ = {};
-    in_chunks_ = false;
+    unanswered_opens_ = 0;
     referral_failures_ = 0;
     fetch_.reset();
     reservation_->Release();

@@ -66,7 +66,7 @@ class SnapshotReceiver {
   PartialSnapshot partial_;        // left by a failed fetch; empty while one is running
   std::uint64_t partials_ = 0;     // numbers them, so that a timer discards only its own
   ReplicaId avoid_;                // the source that failed last
-  bool in_chunks_ = false;         // opening timed out, so do not ask for inline files
+  int unanswered_opens_ = 0;       // in a row; after one, even a small snapshot is sent in chunks
   int referral_failures_ = 0;      // failed sources that another member referred to
   std::uint64_t shard_bytes_ = 0;  // the largest estimate so far
   Instant next_fetch_;

@@ -113,6 +113,7 @@ class HostNode : private WithNodeResources, public HostEnv, public HostOwner {
   std::optional<Error> failure;
   bool cut_off = false;
   bool deaf = false;                // hears nothing, but is heard
+  int opens_to_lose = 0;            // requests for a snapshot
   Duration background_delay = 1ms;  // of the disk's jobs queued from now on
   int background_jobs = 0;          // so far
   bool cold = false;                // rows that are not buffered must be read from disk
@@ -307,7 +308,9 @@ inline void HostNode::Call(NodeId to, Channel, RpcRequest request, RpcReply repl
         if (target.cut_off) return reply({Errc::kUnavailable, "cut off", {}, {}, {}, 0, {}});
         const bool lost = request.method == Method::kSnapshotRead && target.chunks_to_lose > 0;
         target.chunks_to_lose -= lost ? 1 : 0;
-        if (target.deaf || lost) {
+        const bool open_lost = request.method == Method::kSnapshotOpen && target.opens_to_lose > 0;
+        target.opens_to_lose -= open_lost ? 1 : 0;
+        if (target.deaf || lost || open_lost) {
           const auto late = cluster->executor().Now() + milliseconds(request.timeout_ms);
           cluster->executor().RunAt(late, [reply] {
             reply({Errc::kOutcomeUnknown, "no answer", {}, {}, {}, 0, {}});

@@ -161,7 +161,18 @@ TEST_F(ShardHostSnapshotsTest, AVoterSoonRepeatsALostRequestForASnapshot) {
                                            4 * source.config_.consensus.election_max));
 }
 
-TEST_F(ShardHostSnapshotsTest, AVoterRepeatsItsRequestToASlowSourceOnlyOnce) {
+TEST_F(ShardHostSnapshotsTest, AVoterAlsoRepeatsASecondLostRequest) {
+  Open(0);
+  HostNode& source = Source();
+  source.config_.snapshots_from_followers = false;
+  source.opens_to_lose = 2;
+  HostNode& lagging = VoterFallsBehind();
+  EXPECT_TRUE(cluster_.executor().RunUntil([&] { return cluster_.CaughtUp(lagging.node().value); },
+                                           12 * source.config_.consensus.election_max));
+  EXPECT_EQ(source.opens_to_lose, 0);
+}
+
+TEST_F(ShardHostSnapshotsTest, AVoterWaitsLongerForItsRepeatedRequest) {
   Open(0);
   HostNode& source = Source();
   HostNode& lagging = VoterFallsBehind();
