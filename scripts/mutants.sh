@@ -48,6 +48,9 @@ declare -A tests=(
   [HISTORY_SURVIVES_A_RESTORE]=${scenario/Split/Watch}ACursorOf*
   [RENEWED_FENCE_HAS_HELD]="build-bugs/tests/client/cli_test --gtest_filter=BackupFenceTest.*"
   [HOLDER_COUNTS_FROM_ANSWER]="build-bugs/tests/embedding/embedding_test --gtest_filter=*.ALate*"
+  [SNAPSHOT_CHECKS_LOCKS_AT_PIN]="build-bugs/txn-check snapshot"
+  [TAG_SNAPSHOT_IGNORES_LOCKS]=${scenario/Split/Snapshot}OfATagWaits*
+  [SNAPSHOT_LOSES_SPLIT_ROWS]=${scenario/Split/Snapshot}KeepsBothHalves*
   [RANGE_KEY_EXPIRES]="build-bugs/txn-check range-expiry"
   [FORGOTTEN_SESSION_REOPENED]=${scenario/Split/Session}LateDuplicatesOfEvicted*
   [SPILLED_SESSION_RETURNS_EMPTY]=${scenario/Split/Session}LateDuplicatesOfSpilled*
@@ -143,6 +146,7 @@ caught_by() {
     *"breaks rule "[TX]*) grep -o 'rule [TX][0-9]*' <<<"$1" | head -1 ;;
     *"which a split gave"* | *"the sweep has left"*) echo "ranges of shards" ;;
     *"not strictly serializable"*) echo "serializability" ;;
+    *"a snapshot has changed"*) echo "snapshots" ;;
     *"a phantom"*) echo "phantoms" ;;
     *"wrong total"* | *"wrong balance"*) echo "bank" ;;
     *"transaction records are left"*) echo "records left" ;;

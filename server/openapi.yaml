@@ -41,6 +41,7 @@ paths:
       parameters:
         - {$ref: '#/components/parameters/consistency'}
         - {$ref: '#/components/parameters/maxStaleness'}
+        - {$ref: '#/components/parameters/snapshot'}
         - {$ref: '#/components/parameters/ifNoneMatchRead'}
         - {$ref: '#/components/parameters/ifMatch'}
         - {$ref: '#/components/parameters/cluster'}
@@ -53,6 +54,7 @@ paths:
           content: {application/octet-stream: {schema: {type: string, format: binary}}}
         '304': {$ref: '#/components/responses/NotModified'}
         '404': {$ref: '#/components/responses/Problem'}
+        '410': {$ref: '#/components/responses/Problem'}
         '412': {$ref: '#/components/responses/PreconditionFailed'}
         default: {$ref: '#/components/responses/Problem'}
     put:
@@ -113,8 +115,8 @@ paths:
       operationId: scan
       summary: Scan or count keys in key order across all shards
       description: >-
-        Within a page, the items of each shard come from one point in time. There is no snapshot
-        across shards or pages. A page may hold fewer items than `limit`; only `complete` marks the
+        Within a page, the items of each shard come from one point in time. For one instant across
+        shards and pages, pass `snapshot`. A page may hold fewer items than `limit`; only `complete` marks the
         end of the scan. With `Accept-Encoding: gzip`, pages of 1 KiB or more are compressed.
       parameters:
         - {name: prefix, in: query, description: Return only keys with this prefix, schema: {type: string}}
@@ -127,6 +129,7 @@ paths:
         - {name: count, in: query, description: 'Return only the number of keys in the range. Not with `limit` or `cursor`', schema: {type: boolean, default: false}}
         - {$ref: '#/components/parameters/consistency'}
         - {$ref: '#/components/parameters/maxStaleness'}
+        - {$ref: '#/components/parameters/snapshot'}
         - {$ref: '#/components/parameters/timeout'}
         - name: range_token
           in: query
@@ -143,6 +146,7 @@ paths:
                     Decree-Node: {$ref: '#/components/headers/Node'}, Decree-Cluster: {$ref: '#/components/headers/Cluster'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/ScanAnswer'}}}
         '400': {$ref: '#/components/responses/Problem'}
+        '410': {$ref: '#/components/responses/Problem'}
         '413': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
     delete:
@@ -228,6 +232,43 @@ paths:
             application/json:
               schema: {type: object, required: [session], properties: {session: {type: string, description: An opaque ID that needs no escaping in a URL}}}
         '422': {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/snapshots:
+    post:
+      tags: [data]
+      operationId: takeSnapshot
+      summary: Take a snapshot, whose reads all see one instant
+      description: >-
+        The instant lies within this request. Pass the ID as `snapshot` to gets, scans and counts at
+        any node. Needs the role `read` for the prefix. Returns 429 if a node holds too many
+        snapshots, and 422 below format level 6. Earlier releases return 403 or 404.
+      parameters:
+        - {name: prefix, in: query, description: Only keys with this prefix can be read, schema: {type: string}}
+        - {name: ttl, in: query, description: 'It ends once it has not been read for this long, at most 1h', schema: {type: string, default: 1m}}
+        - {name: timeout, in: query, description: Timeout for taking the snapshot, schema: {type: string, default: 10s}}
+        - {$ref: '#/components/parameters/cluster'}
+      responses:
+        '201':
+          description: A new snapshot
+          content:
+            application/json:
+              schema: {type: object, required: [id], properties: {id: {type: string, description: An opaque ID that needs no escaping in a URL. It grants no rights}}}
+        '400': {$ref: '#/components/responses/Problem'}
+        '422': {$ref: '#/components/responses/Problem'}
+        '429': {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/snapshots/{id}:
+    delete:
+      tags: [data]
+      operationId: releaseSnapshot
+      summary: Release a snapshot
+      description: Needs the role `read` for the snapshot's prefix.
+      parameters:
+        - {name: id, in: path, required: true, description: The ID of the snapshot, schema: {type: string}}
+        - {$ref: '#/components/parameters/cluster'}
+      responses:
+        '204': {description: The snapshot was released or had already ended}
+        '400': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/watch:
     get:
@@ -913,6 +954,13 @@ components:
     token: {type: http, scheme: bearer, description: Created by `decree token add`; see docs/security.md}
     certificate: {type: mutualTLS, description: A client certificate signed by the cluster CA}
   parameters:
+    snapshot:
+      name: snapshot
+      in: query
+      description: >-
+        Read as of this snapshot, and renew its TTL. Returns 400 outside its prefix, and 410 with the
+        code `snapshot_expired` once it has ended.
+      schema: {type: string}
     key:
       name: key
       in: path
@@ -1004,7 +1052,7 @@ components:
     Shard:
       description: 'The shard of the key, if known; a range such as `0-63` if the response covers several shards'
       schema: {type: [integer, string]}
-    Epoch: {description: The shard epoch known to the responding node; the highest if there are several shards, schema: {type: integer}}
+    Epoch: {description: The shard epoch known to the responding node; the highest if there are several shards. Absent with `snapshot`, schema: {type: integer}}
     Node: {description: The node that served or rejected the request, schema: {type: integer}}
   responses:
     ToTheDashboard:

@@ -27,6 +27,8 @@ struct BackupReport {
   bool whole_transactions = true;
   std::chrono::milliseconds paused{0};            // transactions, in total
   std::map<std::uint32_t, std::string> refusals;  // why responding nodes gave no copy, by shard
+  bool one_instant = false;
+  bool instant_missed = false;  // although the cluster can give one
 };
 
 // `calls` and `db` must reach the same cluster. After an error, the same request resumes the

@@ -1,9 +1,12 @@
 #include "client/bulk/backup_cut.h"
 
+#include <thread>
 #include <utility>
 
 #include "client/bulk/backup_fence.h"
 #include "client/bulk/progress.h"
+#include "client/bulk/start_operation.h"
+#include "kv/routing/read_snapshots.h"
 
 namespace decree::bulk {
 namespace {
@@ -12,6 +15,8 @@ constexpr std::uint32_t kCutThreads = 32;
 constexpr std::uint32_t kFlushThreads = 4;  // outside a fence, a node lends only a few shards
 constexpr std::chrono::milliseconds kCutMapTimeout{2000};
 constexpr std::chrono::seconds kFencedOpenTimeout{3};
+constexpr std::chrono::seconds kTakeTimeout{5};
+constexpr std::chrono::milliseconds kTakePause{20};
 constexpr std::chrono::milliseconds kKeepAliveInterval{15'000};  // a node waits for 60 s
 
 }  // namespace
@@ -48,15 +53,60 @@ Status BackupCut::Freeze(ClientBackend& backend, std::chrono::milliseconds fence
       !ready) {
     return ready;
   }
-  if (two_steps_) {
-    const auto map = calls_.FetchMap(kCutMapTimeout);
-    const SourceChoice& any = sources_.front();
-    if (map) FrozenFiles::ProbeSources(calls_, **map, any.wanted != NodeId{}, *any.failed);
-  }
+  if (two_steps_) ProbeSources();
   const auto began = std::chrono::steady_clock::now();
   const Status frozen = FreezeBehindFence(backend, fence_duration);
   paused_ = std::chrono::ceil<std::chrono::milliseconds>(std::chrono::steady_clock::now() - began);
   return frozen && two_steps_ ? OpenCuts() : frozen;
+}
+
+void BackupCut::ProbeSources() {
+  const auto map = calls_.FetchMap(kCutMapTimeout);
+  const SourceChoice& any = sources_.front();
+  if (map) FrozenFiles::ProbeSources(calls_, **map, any.wanted != NodeId{}, *any.failed);
+}
+
+Status BackupCut::FreezeOneInstant(const Client& db) {
+  ProbeSources();
+  const auto taken = TakeSnapshot(db);
+  if (!taken) return taken.error();
+  pinned_ = true;
+  const ReadSnapshotId& snapshot = **taken;
+  const auto open = [&](std::uint32_t shard) -> Status {
+    auto files =
+        FrozenFiles::OpenPinned(calls_, shards_[shard], snapshot.ViewOf(shards_[shard].id));
+    if (!files) return files.error();
+    sources_[shard].wanted = (*files)->node();
+    Exchange(shard, std::move(*files));
+    return {};
+  };
+  const Status opened = snapshot.ranges.All() == shards_
+                            ? ForEachShard(shards(), kCutThreads, open)
+                            : Error(Errc::kConflict, "a shard has split");
+  StartOperation(db, ReleaseSnapshotOperation(*taken)).wait();
+  return opened ? OpenCuts() : opened;
+}
+
+// In several calls, so that an interrupt is noticed.
+Result<std::shared_ptr<const ReadSnapshotId>> BackupCut::TakeSnapshot(const Client& db) {
+  BackupSources sources{.avoided = sources_.front().failed->Nodes()};
+  for (std::uint32_t shard = 0; shard < shards(); ++shard) {
+    if (sources_[shard].wanted) sources.wanted[shards_[shard].id] = sources_[shard].wanted;
+  }
+  const auto deadline = std::chrono::steady_clock::now() + kShardOpenTimeout;
+  while (true) {
+    const OperationResult taken =
+        StartOperation(db, TakeSnapshotOperation({.backup = sources}, kTakeTimeout)).get();
+    paused_ += std::chrono::milliseconds(taken.count);
+    if (taken.code == Errc::kOk) return taken.snapshot;
+    if (Interrupted()) return GivenUp();
+    // Just after an upgrade, the node that was asked may not know of the format level yet.
+    const bool may_pass = IsRetryable(taken.code) || taken.code == Errc::kImpossible;
+    if (!may_pass || std::chrono::steady_clock::now() > deadline) {
+      return Error(taken.code, taken.detail);
+    }
+    std::this_thread::sleep_for(kTakePause);
+  }
 }
 
 // Opening reads the leader's slot, so each shard is frozen after all intents were resolved.

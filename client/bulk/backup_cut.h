@@ -26,7 +26,10 @@ class BackupCut {
 
   // Call once. After an error, a new cut may succeed.
   Status Freeze(ClientBackend& backend, std::chrono::milliseconds fence_duration);
-  std::chrono::milliseconds paused() const { return paused_; }  // how long the fence was set
+  // The same at format level 6, from a read snapshot, so that all shards are of one instant.
+  Status FreezeOneInstant(const Client& db);
+  bool pinned() const { return pinned_; }                       // it got that snapshot
+  std::chrono::milliseconds paused() const { return paused_; }  // the fence's time, or the pause
   // From any thread. Null unless the shard is frozen.
   std::shared_ptr<FrozenFiles> Files(std::uint32_t shard);
   void Release(std::uint32_t shard) { Exchange(shard, nullptr); }
@@ -34,6 +37,8 @@ class BackupCut {
  private:
   std::uint32_t shards() const { return static_cast<std::uint32_t>(sources_.size()); }
   Status OpenAll(bool keep);
+  void ProbeSources();
+  Result<std::shared_ptr<const ReadSnapshotId>> TakeSnapshot(const Client& db);
   Status OpenCuts();
   Status FreezeBehindFence(ClientBackend& backend, std::chrono::milliseconds fence_duration);
   Status KeepAlive(std::uint32_t shard);
@@ -44,6 +49,7 @@ class BackupCut {
   std::vector<SourceChoice>& sources_;
   const bool two_steps_;
   std::chrono::milliseconds paused_{0};
+  bool pinned_ = false;
   std::mutex mutex_;
   std::vector<std::shared_ptr<FrozenFiles>> frozen_;
   std::optional<PeriodicJob> keep_alive_;

@@ -83,14 +83,18 @@ bool BackupRun::HasSplit() {
 bool BackupRun::stopping() const { return failed_ || Interrupted(); }
 
 Status BackupRun::CopyAll() {
+  if (!request_.partial && HasReadSnapshots()) {
+    Status copied = CopyCuts(true);
+    if (!instant_missed_) return copied;
+  }
   Result<FenceSupport> support = ProbeFences();
   if (!support) return support.error();
-  if (*support == FenceSupport::kSupported) return CopyCuts();
+  if (*support == FenceSupport::kSupported) return CopyCuts(false);
   Status copied = CopyShards([this](std::uint32_t shard) { return FreezeAndCopy(shard); });
   if (!copied) return copied;
   support = ProbeFences();  // the format level may have been raised meanwhile
   if (!support) return support.error();
-  if (*support == FenceSupport::kSupported) return CopyCuts();
+  if (*support == FenceSupport::kSupported) return CopyCuts(false);
   whole_transactions_ =
       *support == FenceSupport::kNoTransactions || ReadFormatLevel() == kFirstFormatLevel;
   return {};
@@ -178,6 +182,13 @@ Result<FenceSupport> BackupRun::ProbeFences() {
   }
 }
 
+// Any node knows that, also while the placement group has no leader.
+bool BackupRun::HasReadSnapshots() {
+  const auto timeout_ms = static_cast<std::uint64_t>(request_.timeout.count());
+  const RpcResponse map = calls_.Call({}, {Method::kGetMap, {}, timeout_ms, {}});
+  return map.info->format_level >= kFormatLevel6 || ReadFormatLevel() >= kFormatLevel6;
+}
+
 // Release 0.1.0 reports no format level.
 std::optional<FormatLevel> BackupRun::ReadFormatLevel() {
   const auto reply = db_.Admin("GET", "/v1/admin/cluster", "", request_.timeout);
@@ -189,18 +200,25 @@ std::optional<FormatLevel> BackupRun::ReadFormatLevel() {
   return std::max(kFirstFormatLevel, level ? level->to_number<FormatLevel>(malformed) : 0);
 }
 
-Status BackupRun::CopyCuts() {
+Status BackupRun::CopyCuts(bool from_snapshot) {
   int failed_cuts = 0;
   int failed_copies = 0;
-  const bool at_level_3 = ReadFormatLevel() >= kFormatLevel3;
+  const bool at_level_3 = from_snapshot || ReadFormatLevel() >= kFormatLevel3;
   while (true) {
     // The writes between the two steps may be more than the nodes can remember.
-    BackupCut cut(calls_, ids_, sources_, at_level_3 && failed_cuts < kTriesInTwoSteps);
-    Status frozen = cut.Freeze(backend_, FenceDuration(shards_, failed_cuts));
+    const bool two_steps = at_level_3 && failed_cuts < kTriesInTwoSteps;
+    one_instant_ = from_snapshot && two_steps;
+    if (from_snapshot && !two_steps) {
+      instant_missed_ = true;
+      return Error(Errc::kUnavailable, "cannot cut all shards at one instant");
+    }
+    BackupCut cut(calls_, ids_, sources_, two_steps);
+    Status frozen = one_instant_ ? cut.FreezeOneInstant(db_)
+                                 : cut.Freeze(backend_, FenceDuration(shards_, failed_cuts));
     paused_ += cut.paused();
     if (!frozen) {
       // Before it set a fence, the cut has already waited long for a shard.
-      const bool fenced = cut.paused().count() > 0;
+      const bool fenced = cut.pinned() || cut.paused().count() > 0;
       if (!fenced || Interrupted() || ++failed_cuts == kMostFailedCuts) return frozen;
       if (HasSplit()) return frozen;
       std::this_thread::sleep_for(kPauseAfterFailedCut);

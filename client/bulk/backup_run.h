@@ -45,6 +45,8 @@ class BackupRun {
   std::uint64_t bytes_read() const { return bytes_read_; }  // from nodes
   // False: the backup may hold a part of a transaction.
   bool whole_transactions() const { return whole_transactions_; }
+  bool one_instant() const { return one_instant_; }  // all shards are of the same
+  bool instant_missed() const { return instant_missed_; }  // although the cluster can give one
   std::chrono::milliseconds paused() const { return paused_; }  // transactions, in total
 
  private:
@@ -60,7 +62,8 @@ class BackupRun {
   Outcome CopyNewestReplica(std::uint32_t shard, ShardAtDepth source, std::deque<NodeId> nodes);
   Result<FenceSupport> ProbeFences();
   std::optional<FormatLevel> ReadFormatLevel();
-  Status CopyCuts();
+  bool HasReadSnapshots();
+  Status CopyCuts(bool from_snapshot);
   Status CopyShards(const std::function<Status(std::uint32_t)>& copy);
   Status FreezeAndCopy(std::uint32_t shard);
   // With `part`, the files are from before a split, and only that range of them counts.
@@ -78,6 +81,8 @@ class BackupRun {
   const std::uint32_t shards_;
   std::vector<SourceChoice> sources_;  // by shard
   bool whole_transactions_ = true;
+  bool one_instant_ = false;
+  bool instant_missed_ = false;
   std::mutex gaps_mutex_;
   ShardGaps gaps_;
   std::map<std::uint32_t, std::string> refusals_;  // of missing shards whose nodes do respond

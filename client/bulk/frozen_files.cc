@@ -183,6 +183,20 @@ Result<std::unique_ptr<FrozenFiles>> FrozenFiles::OpenStale(client::NodeCaller& 
   return std::unique_ptr<FrozenFiles>(new FrozenFiles(calls, shard, node, *std::move(frozen)));
 }
 
+Result<std::unique_ptr<FrozenFiles>> FrozenFiles::OpenPinned(client::NodeCaller& calls,
+                                                             ShardAtDepth shard, ViewRef view) {
+  RpcRequest request = MakeCall<Method::kBackupOpen>(shard.id, kOpenMs, {});
+  request.SetView(view);
+  const RpcResponse response = calls.Call(view.holder, std::move(request));
+  Result<FrozenShard> cut = DecodeResponse<Method::kBackupOpen>(response);
+  if (response.code != Errc::kOk || !cut) {
+    return Error(Errc::kUnavailable, "node " + ToString(view.holder) +
+                                         " has lost its cut of shard " + ToString(shard.id) + ": " +
+                                         ToError(response).ToString());
+  }
+  return std::unique_ptr<FrozenFiles>(new FrozenFiles(calls, shard, view.holder, *std::move(cut)));
+}
+
 // A node with a hanging disk still responds, so the second round makes each write to its disk.
 void FrozenFiles::ProbeSources(client::NodeCaller& calls, const ShardMap& map, bool incremental,
                                FailedSources& failed) {

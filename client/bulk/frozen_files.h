@@ -7,6 +7,7 @@
 #include <memory>
 #include <mutex>
 #include <string>
+#include <vector>
 
 #include "client/src/node_caller.h"
 #include "kv/api/backup.h"
@@ -27,6 +28,14 @@ class FailedSources {
   unsigned RankOf(NodeId node) {
     const std::lock_guard lock(mutex_);
     return ranks_[node];
+  }
+  std::vector<NodeId> Nodes() {
+    const std::lock_guard lock(mutex_);
+    std::vector<NodeId> nodes;
+    for (const auto& [node, rank] : ranks_) {
+      if (rank != 0) nodes.push_back(node);
+    }
+    return nodes;
   }
 
  private:
@@ -59,6 +68,9 @@ class FrozenFiles {
   static Result<std::unique_ptr<FrozenFiles>> OpenStale(client::NodeCaller& calls,
                                                         ShardAtDepth shard, NodeId node,
                                                         Slot at_least);
+  // The cut that a read snapshot has taken. Its files come with OpenCut.
+  static Result<std::unique_ptr<FrozenFiles>> OpenPinned(client::NodeCaller& calls,
+                                                         ShardAtDepth shard, ViewRef view);
   // Adds the nodes that do not respond, or cannot freeze one of their shards in time. An
   // `incremental` backup waits longer, because another source would make it copy everything.
   static void ProbeSources(client::NodeCaller& calls, const ShardMap& map, bool incremental,

@@ -14,12 +14,14 @@
 #include "client/src/many_run.h"
 #include "client/src/remote_backend.h"
 #include "client/src/single_run.h"
+#include "client/src/snapshot_backend.h"
 #include "client/src/transact_run.h"
 #include "client/src/watch_run.h"
 #include "decree/client_backend.h"
 #include "kv/base/host_process.h"
 #include "kv/base/process_exit.h"
 #include "kv/routing/operation.h"
+#include "kv/routing/read_snapshots.h"
 
 namespace decree {
 namespace detail {
@@ -287,6 +289,24 @@ void Launch(const StatePtr& state, std::uint64_t call, TransactCall transact, Do
   run->Refuse({Errc::kBusy, "cannot start a thread for the transaction; retry later"});
 }
 
+void Launch(const StatePtr& state, std::uint64_t call, TakeSnapshotCall take, Done<Snapshot> done) {
+  SnapshotOptions& options = take.options;
+  TakeReadSnapshot request{.prefix = std::move(options.prefix), .reader = kOwnNode};
+  if (options.ttl.count() != 0) request.ttl_ms = static_cast<std::uint64_t>(options.ttl.count());
+  const auto timeout = options.timeout.count() != 0 ? options.timeout
+                                                    : std::max(state->timeout, kDefaultTakeTimeout);
+  auto convert = [weak = std::weak_ptr(state)](OperationResult&& taken) -> Result<Snapshot> {
+    if (taken.code != Errc::kOk) return ToError(taken);
+    const StatePtr owner = weak.lock();
+    if (!owner) return Error(Errc::kCancelled, "the client is closing");
+    auto backend = client::MakeSnapshotBackend(owner->backend, taken.snapshot, owner);
+    return Snapshot(std::make_shared<const Client>(std::move(backend), owner->timeout),
+                    taken.snapshot->ToText());
+  };
+  Start(state, call, TakeSnapshotOperation(std::move(request), timeout), std::move(done),
+        std::move(convert));
+}
+
 namespace {
 
 // What waits at the shards keeps the run alive, but nobody can take anything from it once the
@@ -483,6 +503,20 @@ void RowRange::Advance() {
 
 Result<ScanPage> Client::ScanShard(std::uint32_t shard, ScanOptions options) const {
   return detail::LaunchAndWait<ScanPage>(state_, detail::ScanShardCall{shard, std::move(options)});
+}
+
+Result<Snapshot> Client::TakeSnapshot(SnapshotOptions options) const {
+  return detail::LaunchAndWait<Snapshot>(state_, detail::TakeSnapshotCall{std::move(options)});
+}
+
+Status Snapshot::Release() const {
+  const detail::StatePtr& state = reader_->state_;
+  return detail::Await<void>(state, [&state](detail::Done<void> done) {
+    detail::Start(state, detail::NewCall(state), Operation{.kind = OperationKind::kReleaseSnapshot},
+                  std::move(done), [](const OperationResult& result) {
+                    return result.code == Errc::kOk ? Status() : detail::ToError(result);
+                  });
+  });
 }
 
 Result<WatchStream> Client::Watch(WatchOptions options) const {

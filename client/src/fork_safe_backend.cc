@@ -43,6 +43,10 @@ class ForkSafeBackend final : public ClientBackend {
   std::optional<std::uint64_t> CountHere(const KeyRange& range) override {
     return Inherited() ? std::nullopt : inner_->CountHere(range);
   }
+  std::shared_ptr<ClientBackend> HereAsOf(
+      const std::shared_ptr<const ReadSnapshotId>& snapshot) override {
+    return Inherited() ? nullptr : inner_->HereAsOf(snapshot);
+  }
   void Cancel(std::uint64_t call) override {
     if (!Inherited()) inner_->Cancel(call);
   }

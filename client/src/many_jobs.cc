@@ -58,6 +58,12 @@ std::vector<KeyGroup> MultiGetJob::Take(const KeyGroup& group, OperationResult r
     }
     return groups.Take();
   }
+  // A key outside the prefix of a snapshot must not fail the others.
+  if (result.code == Errc::kInvalidArgument && group.places.size() > 1) {
+    KeyGroups alone(1, kMaxKeyBytes);
+    for (const std::size_t place : group.places) alone.Add(group.shard, place, 0);
+    return alone.Take();
+  }
   std::vector<ReadResult>& rows = result.many.rows;
   if (result.code == Errc::kOk && (rows.empty() || rows.size() > group.places.size())) {
     result.code = Errc::kCorruption;

@@ -29,6 +29,7 @@ struct ReadManyResult;
 struct ReadRequest;
 struct ReadResult;
 struct RelayedCall;
+struct ReleaseReadSnapshot;
 struct ScanRequest;
 struct ScanResult;
 struct ScanShardsRequest;
@@ -36,6 +37,8 @@ struct ScanShardsResult;
 struct ShardMap;
 struct SubscribeRequest;
 struct SubscribeResult;
+struct TakeReadSnapshot;
+struct TakenReadSnapshot;
 struct WatchRequest;
 struct WatchResult;
 namespace txn {
@@ -57,6 +60,8 @@ struct GatherAnswer;
 struct JoinAnswer;
 struct JoinRequest;
 struct RaiseFormat;
+struct ReadSnapshotStep;
+struct ReadSnapshotStepResult;
 struct ReportAnswer;
 struct ReportChanges;
 struct SnapshotClose;
@@ -124,7 +129,11 @@ struct MethodTraits {
   ROW(kSnapshotClose, 25, kMembers, kWorker, kOther, 1, node::SnapshotClose, void)                \
   ROW(kRelay, 26, kMembers, kControl, kOther, 1, RelayedCall, RawBytes)                           \
   ROW(kReadBatch, 27, kMembers, kRange, kGet, 2, txn::ReadBatch, CommandResult)                   \
-  ROW(kSubscribe, 28, kReaders, kWorker, kPoll, 4, SubscribeRequest, SubscribeResult)
+  ROW(kSubscribe, 28, kReaders, kWorker, kPoll, 4, SubscribeRequest, SubscribeResult)             \
+  ROW(kTakeReadSnapshot, 29, kReaders, kRange, kOther, 6, TakeReadSnapshot, TakenReadSnapshot)    \
+  ROW(kReleaseReadSnapshot, 30, kReaders, kWorker, kOther, 6, ReleaseReadSnapshot, void)          \
+  ROW(kReadSnapshotStep, 31, kMembers, kWorker, kOther, 6, node::ReadSnapshotStep,                \
+      node::ReadSnapshotStepResult)
 
 // NOLINTBEGIN(bugprone-macro-parentheses): the arguments are names and types
 #define DECREE_METHOD_TRAITS(name, number, callers, executor, load, level, request, response) \

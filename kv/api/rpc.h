@@ -17,13 +17,29 @@
 
 namespace decree {
 
+// The view of a shard that a read snapshot has pinned (kv/api/read_snapshot.h). Format level 6.
+struct ViewRef {
+  std::uint64_t snapshot = 0;  // 0: the request is for the present rows
+  NodeId holder;
+  bool operator==(const ViewRef&) const = default;
+  DECREE_FIELDS(snapshot, holder)
+};
+
 struct RpcRequest {
   Method method = Method::kGetMap;
   ShardId shard;
   std::uint64_t timeout_ms = 2000;  // how long the caller will wait
   std::string body;
   Trailing<Depth> depth = {};  // of the shard, as the caller knows it (kv/api/split.h)
-  DECREE_FIELDS(method, shard, timeout_ms, body, depth)
+  Trailing<ViewRef> view = {};
+
+  bool reads_view() const { return view->snapshot != 0; }
+  // A view keeps the range that it was pinned with. But `view` can only follow an encoded depth.
+  void SetView(ViewRef ref) {
+    *depth = kMaxDepth + 1;
+    *view = ref;
+  }
+  DECREE_FIELDS(method, shard, timeout_ms, body, depth, view)
 };
 
 // Where a caller needs to know more about a refusal than its code.

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string_view>
 #include <tuple>
+#include <type_traits>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -124,6 +125,13 @@ struct Forget {
 };
 
 using Step = std::variant<Prepare, Decide, Resolve, Query, Forget>;
+
+// Whether the command would leave a prepared write.
+inline bool PreparesAWrite(const CommandView& command) {
+  static_assert(std::is_same_v<std::variant_alternative_t<0, Step>, Prepare>);
+  return command.kind == CommandKind::kTransactionStep && command.value.starts_with('\0') &&
+         std::ranges::any_of(command.ops, Writes, &BatchOpView::kind);
+}
 
 // Method::kReadBatch: evaluates gets and checks without the log (T12). If they are part of a larger
 // batch, `version` is the last one that the shard has assigned. Otherwise `positions` is empty.

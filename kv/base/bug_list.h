@@ -417,6 +417,16 @@
       "a put that is to keep the TTL removes it")                                                 \
   BUG(CACHED_RANGE_MISSES_INSERT, "transaction", "kv/state/range_cache.cc",                       \
       "a cached range lacks a key that was inserted after its last check")                        \
+  BUG(SNAPSHOT_IGNORES_VERSION, "transaction", "kv/state/shard_stamp.cc",                         \
+      "a read snapshot does not confirm that a shard's version is unchanged")                     \
+  BUG(SNAPSHOT_CHECKS_LOCKS_AT_PIN, "test", "kv/state/shard_stamp.cc",                            \
+      "a read snapshot looks for prepared writes only when it pins")                              \
+  BUG(SNAPSHOT_CONFIRMS_AT_PIN, "transaction", "server/node/worker/read_snapshot_attempt.cc",     \
+      "a read snapshot confirms a shard before all are pinned")                                   \
+  BUG(TAG_SNAPSHOT_IGNORES_LOCKS, "test", "server/node/replica/read/view_pinner.cc",              \
+      "the read snapshot of a tag does not wait for a prepared write")                            \
+  BUG(SNAPSHOT_LOSES_SPLIT_ROWS, "test", "server/node/replica/read/view_pinner.cc",               \
+      "a split's compaction removes rows that a read snapshot needs (X28)")                       \
   BUG(SECOND_MOVE_TAKEN, "placement", "rebalance/placement/placement_moves.cc",                   \
       "a second move of a shard is taken beside the one that runs")                               \
   BUG(PLACEMENT_STAYS_AT_THREE, "test", "rebalance/placement/placement.cc",                       \

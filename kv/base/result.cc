@@ -31,6 +31,7 @@ constexpr std::array<std::string_view, static_cast<std::size_t>(kMaxErrc) + 1> k
     "stale_map",
     "cancelled",
     "unauthorized",
+    "snapshot_expired",
 };
 static_assert(!kNames.back().empty(), "every code needs a name");
 

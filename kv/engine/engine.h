@@ -96,6 +96,7 @@ class RowView {
  public:
   virtual ~RowView() = default;
   virtual Result<std::optional<std::string>> Get(std::string_view key) const = 0;
+  virtual StoredRow TryGet(std::string_view /*key*/) const { return Errc::kBusy; }  // non-blocking
   virtual std::unique_ptr<RowCursor> NewCursor() const = 0;
   // The same for a walk over most of the rows: it reads ahead.
   virtual std::unique_ptr<RowCursor> NewLongCursor() const { return NewCursor(); }

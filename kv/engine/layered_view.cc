@@ -106,11 +106,12 @@ StoredRow RowAfter(const RowChange& change) {
   return change.value ? std::optional(std::string(*change.value)) : std::nullopt;
 }
 
-StoredRow LayeredView::Get(std::string_view key) const {
+StoredRow LayeredView::Find(std::string_view key,
+                            StoredRow (RowView::*get)(std::string_view) const) const {
   for (auto layer = layers_.rbegin(); layer != layers_.rend(); ++layer) {
     if (const auto change = layer->table->Find(key, layer->as_of)) return RowAfter(*change);
   }
-  return stored_ != nullptr ? stored_->Get(key) : RowAfter({});
+  return stored_ != nullptr ? (stored_->*get)(key) : RowAfter({});
 }
 
 std::unique_ptr<RowCursor> LayeredView::NewLongCursor() const {

@@ -29,12 +29,14 @@ class LayeredView final : public RowView {
   LayeredView(RowLayers layers, const RowView& stored)
       : layers_(std::move(layers)), stored_(&stored) {}
 
-  StoredRow Get(std::string_view key) const override;
+  StoredRow Get(std::string_view key) const override { return Find(key, &RowView::Get); }
+  StoredRow TryGet(std::string_view key) const override { return Find(key, &RowView::TryGet); }
   std::unique_ptr<RowCursor> NewCursor() const override { return NewPrefixCursor({}); }
   std::unique_ptr<RowCursor> NewLongCursor() const override;
   std::unique_ptr<RowCursor> NewPrefixCursor(const PrefixRange& range) const override;
 
  private:
+  StoredRow Find(std::string_view key, StoredRow (RowView::*get)(std::string_view) const) const;
   std::unique_ptr<RowCursor> LayOver(std::unique_ptr<RowCursor> cursor,
                                      const PrefixRange& range) const;
 

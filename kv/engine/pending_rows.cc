@@ -211,6 +211,8 @@ void PendingRows::GetInBackground(std::string key, std::function<void(StoredRow)
       [row = *std::move(pending), done = std::move(done)](const RowView&) { done(row); });
 }
 
+RowLayers PendingRows::Layers() const { return tables_->Layers(); }
+
 // A frozen table may be in both the layers and the engine, with the same rows.
 std::unique_ptr<RowView> PendingRows::View() const {
   AddDeferredRows();

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "kv/engine/engine.h"
+#include "kv/engine/layered_view.h"
 #include "kv/engine/row_cache.h"
 #include "kv/engine/row_cut.h"
 
@@ -76,6 +77,7 @@ class PendingRows : public Engine {
   // ---- any thread ----
   // It changes before a commit shows anything, and again when the commit is complete.
   std::uint64_t version() const { return version_; }
+  RowLayers Layers() const;  // the tables that a view of this moment keeps in memory
   StoredRow Get(std::string_view key) const override;
   StoredRow TryGet(std::string_view key) const override;
   void TryGetMany(std::span<const std::string_view> keys, const KeyVisitor& visit) const override;

@@ -113,7 +113,7 @@ bool Caller::Locate(Call& call) {
   call.destination = call.request->Locate(table_);
   const ShardId shard = call.destination.shard;
   call.depth = table_.ranges()->DepthOf(shard);
-  call.located = table_.EntryOf(shard) != nullptr;
+  call.located = call.destination.holder || table_.EntryOf(shard) != nullptr;
   if (call.located && !call.destination.has_split) return true;
   const std::string name = "shard " + ToString(shard);
   FailLater(call, call.destination.has_split ? Error(Errc::kStaleMap, name + " has split")
@@ -123,6 +123,7 @@ bool Caller::Locate(Call& call) {
 
 // A local replica first. Then the leader if one is known, else one replica after the other.
 NodeId Caller::ChooseTarget(Call& call) {
+  if (call.destination.holder) return call.destination.holder;
   if (call.attempts.sent == 0 && call.request->OnlyReadsRows()) {
     const bool stale = call.Is(DeliveryMode::kStaleRead);
     if (!stale) courier_.OnRead(call.destination.shard);
@@ -149,7 +150,7 @@ std::vector<NodeId> Caller::Candidates(const Call& call) const {
 void Caller::SendAttempt(Call& call) {
   DECREE_CHECK(call.Is(DeliveryMode::kWrite) == (call.session != nullptr));
   NodeId target = ChooseTarget(call);
-  if (call.attempts.sent == 0 && !call.queued_at)
+  if (call.attempts.sent == 0 && !call.queued_at && !call.destination.holder)
     target = table_.NearerThan(target, call.destination.shard);
   if (!target) {
     call.refusal.error = Error(Errc::kUnavailable, "the shard map lists no replica");
@@ -401,7 +402,11 @@ void Caller::GiveUp(Call& call) {
     SOMETIMES(caller_unanswered_to_the_end);
     reason = NoResponseFrom(call.attempts.target);
   }
-  Fail(call, TimeoutError(reason));
+  // A read that was merely in a hurry says nothing about its node.
+  const bool unreachable = call.attempts.silences > 0 || call.attempts.unanswered == 0;
+  const Error error = TimeoutError(reason);
+  const bool lost = call.destination.holder && unreachable && error == Errc::kUnavailable;
+  Fail(call, lost ? HolderUnreachable(call.destination.holder, error) : error);
 }
 
 void Caller::Fail(Call& call, const Error& error) {

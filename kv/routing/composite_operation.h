@@ -43,6 +43,7 @@ class CompositeOperation : public std::enable_shared_from_this<CompositeOperatio
 
   OperationRunner& runner() const { return runner_; }
   RoutingTable& table() const { return runner_.table(); }
+  bool ended() const { return !done_; }
   Duration TimeLeft() const;  // at least 1 ms
 
  private:

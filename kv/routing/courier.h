@@ -22,6 +22,8 @@ class Courier {
   virtual Duration DistanceOf(NodeId /*node*/) { return {}; }
   // Called once for each linearizable read that a local replica could have answered.
   virtual void OnRead(ShardId /*shard*/) {}
+  // The sender's own node; 0 for a client.
+  virtual NodeId self() const { return {}; }
 };
 
 }  // namespace decree

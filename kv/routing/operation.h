@@ -19,7 +19,9 @@
 
 namespace decree {
 
-struct KeyRange;  // kv/routing/key_scan.h
+struct KeyRange;          // kv/routing/key_scan.h
+struct ReadSnapshotId;    // kv/api/read_snapshot.h
+struct TakeReadSnapshot;  // likewise
 
 enum class OperationKind : std::uint8_t {
   kPut,
@@ -36,7 +38,9 @@ enum class OperationKind : std::uint8_t {
   kShardCall,  // see ShardCall
   // These two take any number of requests, and the timeout applies to each of them.
   kCount,
-  kDeleteRange  // not atomic; kOutcomeUnknown if it fails after it may have deleted a key
+  kDeleteRange,   // not atomic; kOutcomeUnknown if it fails after it may have deleted a key
+  kTakeSnapshot,  // see kv/routing/read_snapshots.h
+  kReleaseSnapshot
 };
 
 struct Operation {
@@ -67,6 +71,9 @@ struct Operation {
   // Put, delete, batch: the sender's own session (kv/api/implicit_session.h), with which it can
   // repeat the write through any Router. Client 0: the Router uses one of its sessions.
   SessionRef session = {};
+  // Get, get many, scan range, count: read as of this snapshot. Release snapshot: which one.
+  std::shared_ptr<const ReadSnapshotId> snapshot = nullptr;
+  std::shared_ptr<const TakeReadSnapshot> take = nullptr;  // take snapshot
 };
 
 // A call to a shard's leader that is safe to repeat, and so needs no session. If a leader answers,
@@ -90,8 +97,9 @@ struct OperationResult {
   ScanShardsResult scan_shards;  // one request of a scan range
   WatchResult poll;              // one request of a watch
   WatchPage watch;
-  ReadManyResult many;           // get many; perhaps not of all keys
-  std::uint64_t count = 0;       // keys counted or deleted, also after a failure
+  ReadManyResult many;  // get many; perhaps not of all keys
+  // Keys counted or deleted, also after a failure. Take snapshot: TakenReadSnapshot::paused_ms.
+  std::uint64_t count = 0;
   std::optional<ShardId> shard;  // none: it ended before the shard was known
   ShardId last_shard;            // scan range, watch: the highest one; `shard` is the lowest
   Epoch epoch;                   // as the node knew it that answered or refused; 0: not known
@@ -104,6 +112,7 @@ struct OperationResult {
   RefusalCause cause = RefusalCause::kNone;  // of the last refusal
   bool lacks_expiries = false;               // scan range: it may have met a node of release 0.1.0
   RecordSum sum = {};                        // count, if it was asked for
+  std::shared_ptr<const ReadSnapshotId> snapshot = nullptr;  // take snapshot
 };
 // By reference, as a result is large and passes through several hands.
 using OperationCallback = std::function<void(OperationResult&&)>;

@@ -7,6 +7,7 @@
 #include "kv/base/frame.h"
 #include "kv/base/mark.h"
 #include "kv/routing/next_server.h"
+#include "kv/routing/read_snapshots.h"
 
 namespace decree {
 namespace {
@@ -36,6 +37,7 @@ std::uint64_t VotersKey(const ShardEntry& entry) {
 RangeScan::RangeScan(OperationRunner& runner, const Operation& scan, Instant& per_shard_until)
     : CompositeOperation(runner, scan.timeout),
       range_(scan.range),
+      snapshot_(scan.snapshot),
       count_only_(scan.kind == OperationKind::kCount),
       timeout_(scan.timeout),
       retry_(scan.retry),
@@ -43,11 +45,24 @@ RangeScan::RangeScan(OperationRunner& runner, const Operation& scan, Instant& pe
   DECREE_CHECK(count_only_ || scan.kind == OperationKind::kScanRange);
 }
 
+const ShardRanges& RangeScan::ranges() const {
+  return snapshot_ ? snapshot_->ranges : *table().ranges();
+}
+
 void RangeScan::Begin() {
-  const std::uint32_t roots = table().ranges()->roots();
+  const std::uint32_t roots = ranges().roots();
   KeyRange range = *range_;
   if (range.shard && range.shard->value >= roots) {
     return FinishLater({Errc::kNotFound, "shard " + ToString(*range.shard) + " does not exist"});
+  }
+  if (snapshot_) {
+    const Status inside = FitToSnapshot(*snapshot_, range);
+    DECREE_CHECK(inside.has_value());
+  }
+  // The snapshot of a tag has a view of that tag's shard only.
+  if (snapshot_ && range.shard && NamesOneShard(range.prefix)) {
+    if (*range.shard != ShardOf(range.prefix, roots)) range.start = range.end = range.prefix;
+    range.shard.reset();
   }
   NarrowToTag(range);
   if (count_only_) {
@@ -59,7 +74,7 @@ void RangeScan::Begin() {
     }
     range.reverse = false;
   }
-  per_shard_ = !range.reverse && runner().executor().Now() < per_shard_until_;
+  per_shard_ = !snapshot_ && !range.reverse && runner().executor().Now() < per_shard_until_;
   keys_ = std::make_unique<KeyScan>(std::move(range), roots, count_only_);
   keys_->finished() ? FinishLater(Errc::kOk) : Continue();
 }
@@ -73,7 +88,7 @@ void RangeScan::OnEnd(OperationResult& result) {
 }
 
 void RangeScan::Continue() {
-  keys_->Follow(*table().ranges());
+  keys_->Follow(ranges());
   while (auto next = keys_->Next([this](ShardId shard) { return RouteOf(shard); })) {
     ShardRequestPtr part = MakeRequest(*next);
     const auto send = [&](OperationCallback done) {
@@ -90,6 +105,7 @@ void RangeScan::Continue() {
 // Without a leader to go to, shards with the same voters travel together: whichever of them gets
 // the request can serve a stale read of all, or name their leaders.
 std::optional<std::uint64_t> RangeScan::RouteOf(ShardId shard) const {
+  if (snapshot_) return snapshot_->ViewOf(shard).holder.value;
   const ShardEntry* entry = table().EntryOf(shard);
   if (per_shard_ || entry == nullptr) return std::nullopt;
   const NodeId local = runner().caller().courier().LocalReplica(shard, range_->consistency);
@@ -101,7 +117,11 @@ std::optional<std::uint64_t> RangeScan::RouteOf(ShardId shard) const {
 
 ShardRequestPtr RangeScan::MakeRequest(const ScanShardsRequest& request) const {
   const Duration timeout = count_only_ ? timeout_ : TimeLeft();
-  if (!per_shard_) return MakeScanShardsRequest(request, timeout, retry_);
+  if (!per_shard_) {
+    ShardRequestPtr scan = MakeScanShardsRequest(request, timeout, retry_);
+    if (!snapshot_) return scan;
+    return AsOf(*snapshot_, request.shards.front().shard, std::move(scan));
+  }
   return MakeScanRequest({.consistency = request.consistency,
                           .shard = request.shards.front().shard,
                           .scan = ToScanRequest(request),
@@ -112,7 +132,7 @@ ShardRequestPtr RangeScan::MakeRequest(const ScanShardsRequest& request) const {
 
 void RangeScan::OnPages(const ScanShardsRequest& request, bool per_shard,
                         OperationResult&& result) {
-  const bool refused = !per_shard && MayBeUnknownMethod(result.code);
+  const bool refused = !per_shard && !snapshot_ && MayBeUnknownMethod(result.code);
   if (refused) per_shard_ = refused_ = true;
   if (result.code == Errc::kStaleMap) SOMETIMES(scan_follows_a_split);
   if (refused || result.code == Errc::kStaleMap) {

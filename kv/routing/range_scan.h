@@ -19,6 +19,7 @@ class RangeScan final : public CompositeOperation {
  private:
   void Begin() override;
   void OnEnd(OperationResult& result) override;
+  const ShardRanges& ranges() const;
   void Continue();
   std::optional<std::uint64_t> RouteOf(ShardId shard) const;
   ShardRequestPtr MakeRequest(const ScanShardsRequest& request) const;
@@ -26,6 +27,7 @@ class RangeScan final : public CompositeOperation {
   void NoteServers(const ScanShardsRequest& request, const OperationResult& result);
 
   const std::shared_ptr<const KeyRange> range_;
+  const std::shared_ptr<const ReadSnapshotId> snapshot_;  // may be null
   const bool count_only_;
   const Duration timeout_;
   const RetryPolicy retry_;

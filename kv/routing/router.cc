@@ -10,6 +10,7 @@
 #include "kv/routing/keyed_batch.h"
 #include "kv/routing/range_delete.h"
 #include "kv/routing/range_scan.h"
+#include "kv/routing/read_snapshots.h"
 #include "kv/routing/watch/watch_hub.h"
 
 namespace decree {
@@ -24,7 +25,12 @@ Error ClosingError() { return {Errc::kCancelled, "the client is closing"}; }
 // What no node would take is refused before it costs a session, or a frame that cannot hold it.
 Status CheckOperation(const Operation& operation) {
   if (const Status key = CheckIdempotencyKey(operation); !key) return key;
+  if (operation.snapshot) {
+    if (const Status read = CheckSnapshotRead(operation); !read) return read;
+  }
   switch (operation.kind) {
+    case OperationKind::kTakeSnapshot:
+      return CheckLimits(*operation.take);
     case OperationKind::kGet:
       return CheckKey(operation.key);
     case OperationKind::kGetMany:
@@ -41,6 +47,7 @@ Status CheckOperation(const Operation& operation) {
       return CheckLimits(*operation.range);
     case OperationKind::kWatch:
     case OperationKind::kShardCall:
+    case OperationKind::kReleaseSnapshot:
       return {};
     case OperationKind::kBatch:
       return CheckBatchForDisplay(operation.ops);
@@ -89,12 +96,18 @@ class Router::Runner final : public OperationRunner {
     const auto send = [&](ShardRequestPtr request) {
       return caller_->Send(std::move(request), std::move(done));
     };
+    const auto of_snapshot = [&] {
+      return Run(MakeSnapshotOperation(*this, std::move(operation)), std::move(done));
+    };
     const std::optional<OnceToken> once = TokenOf(operation);
     switch (operation.kind) {
       case OperationKind::kGet:
-        return send(MakeGetRequest(std::move(operation)));
+        return operation.snapshot ? of_snapshot() : send(MakeGetRequest(std::move(operation)));
       case OperationKind::kGetMany:
-        return send(MakeGetManyRequest(std::move(operation)));
+        return operation.snapshot ? of_snapshot() : send(MakeGetManyRequest(std::move(operation)));
+      case OperationKind::kTakeSnapshot:
+      case OperationKind::kReleaseSnapshot:
+        return of_snapshot();
       case OperationKind::kScan:
         return send(MakeScanRequest(std::move(operation)));
       case OperationKind::kShardCall:

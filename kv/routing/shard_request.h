@@ -35,6 +35,7 @@ struct Destination {
   ShardId shard;
   bool crosses_shards = false;  // the shard coordinates a batch, which may wait for other shards
   bool has_split = false;       // the request is meant for a range that no shard has any more
+  NodeId holder = {};           // only this node can answer, because it holds a read snapshot
 };
 
 class ShardRequest {

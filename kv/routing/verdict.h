@@ -56,6 +56,11 @@ inline SendWindow::Outcome WindowOutcome(const RpcResponse& response) {
   return refused ? SendWindow::Outcome::kRefused : SendWindow::Outcome::kDone;
 }
 
+inline Error HolderUnreachable(NodeId holder, const Error& cause) {
+  return {Errc::kSnapshotExpired,
+          "node " + ToString(holder) + " holds a part of the snapshot: " + CauseOf(cause)};
+}
+
 // The error of a request that ran out of time after this refusal, or without one (kOk).
 inline Error TimeoutError(const Error& refusal) {
   switch (refusal.code()) {

@@ -126,6 +126,17 @@ Result<ScanOptions> ToOptions(const decree_scan_options_t* given) {
   return options;
 }
 
+Result<SnapshotOptions> ToOptions(const decree_snapshot_options_t* given) {
+  const auto from =
+      CopyOptions(given, offsetof(decree_snapshot_options_t, ttl_ms) + sizeof(uint64_t), 0);
+  if (!from) return from.error();
+  const auto prefix = ToKey(from->prefix, from->prefix_size, "prefix");
+  if (!prefix) return prefix.error();
+  const auto ttl = ToTtl(from->ttl_ms);
+  if (!ttl) return ttl.error();
+  return SnapshotOptions{std::string(*prefix), *ttl, std::chrono::milliseconds(from->timeout_ms)};
+}
+
 Result<BatchOptions> ToOptions(const decree_batch_options_t* given) {
   const auto from =
       CopyOptions(given, offsetof(decree_batch_options_t, idempotency_key) + sizeof(char*), 0);

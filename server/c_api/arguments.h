@@ -21,5 +21,6 @@ Result<ReadOptions> ToOptions(const decree_read_options_t* given);
 Result<WriteOptions> ToOptions(const decree_write_options_t* given);
 Result<ScanOptions> ToOptions(const decree_scan_options_t* given);
 Result<BatchOptions> ToOptions(const decree_batch_options_t* given);
+Result<SnapshotOptions> ToOptions(const decree_snapshot_options_t* given);
 
 }  // namespace decree::c_api

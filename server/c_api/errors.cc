@@ -11,7 +11,8 @@ struct decree_error_t {
 
 namespace decree::c_api {
 
-static_assert(DECREE_UNAUTHORIZED == static_cast<int>(kMaxErrc), "add the new code to decree/c.h");
+static_assert(DECREE_SNAPSHOT_EXPIRED == static_cast<int>(kMaxErrc),
+              "add the new code to decree/c.h");
 
 int Report(Errc code, std::string_view detail, Version present, decree_error_t** out) noexcept {
   const int number = static_cast<int>(code);

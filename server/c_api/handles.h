@@ -17,6 +17,11 @@ struct decree_t {
   decree::Client client;
 };
 
+// NOLINTNEXTLINE(readability-identifier-naming): named by the C header.
+struct decree_snapshot_t {
+  decree::Snapshot reads;
+};
+
 namespace decree::c_api {
 
 // A decree_row_t with the bytes that it points to. It cannot be moved, as that would move them.

@@ -17,6 +17,24 @@ struct decree_iterator_t {
 };
 
 namespace decree::c_api {
+namespace {
+
+// `source` is a Client or a Snapshot.
+template <class Source>
+Status StartScan(const Source& source, const decree_scan_options_t* options,
+                 decree_iterator_t** iterator) {
+  if (iterator == nullptr) return NullArgument("iterator");
+  const auto scan = ToOptions(options);
+  if (!scan) return scan.error();
+  RowRange rows = source.Rows(*scan);
+  const RowRange::Iterator first = rows.begin();
+  if (first != std::default_sentinel && !*first) return (*first).error();
+  *iterator = new decree_iterator_t{std::move(rows), scan->keys_only};
+  return {};
+}
+
+}  // namespace
+
 extern "C" {
 
 int decree_scan(decree_t* db, const decree_scan_options_t* options, decree_iterator_t** iterator,
@@ -24,14 +42,16 @@ int decree_scan(decree_t* db, const decree_scan_options_t* options, decree_itera
   SetOutput(iterator, nullptr);
   return Guard(Effect::kNone, error, [&]() -> Status {
     if (db == nullptr) return NullArgument("db");
-    if (iterator == nullptr) return NullArgument("iterator");
-    const auto scan = ToOptions(options);
-    if (!scan) return scan.error();
-    RowRange rows = db->client.Rows(*scan);
-    const RowRange::Iterator first = rows.begin();
-    if (first != std::default_sentinel && !*first) return (*first).error();
-    *iterator = new decree_iterator_t{std::move(rows), scan->keys_only};
-    return {};
+    return StartScan(db->client, options, iterator);
+  });
+}
+
+int decree_snapshot_scan(const decree_snapshot_t* snapshot, const decree_scan_options_t* options,
+                         decree_iterator_t** iterator, decree_error_t** error) {
+  SetOutput(iterator, nullptr);
+  return Guard(Effect::kNone, error, [&]() -> Status {
+    if (snapshot == nullptr) return NullArgument("snapshot");
+    return StartScan(snapshot->reads, options, iterator);
   });
 }
 

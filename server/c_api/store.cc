@@ -6,6 +6,7 @@
 #include "decree/c.h"
 #include "server/c_api/arguments.h"
 #include "server/c_api/errors.h"
+#include "server/c_api/get_row.h"
 #include "server/c_api/handles.h"
 #include "server/c_api/settings.h"
 
@@ -103,16 +104,7 @@ int decree_get(decree_t* db, const char* key, size_t key_size, const decree_read
   SetOutput(row, nullptr);
   return Guard(Effect::kNone, error, [&]() -> Status {
     if (db == nullptr) return NullArgument("db");
-    if (row == nullptr) return NullArgument("row");
-    const auto name = ToKey(key, key_size);
-    if (!name) return name.error();
-    const auto read = ToOptions(options);
-    if (!read) return read.error();
-    auto found = db->client.Get(*name, *read);
-    if (!found) return found.error();
-    *row = new OwnedRow(std::string(*name), std::move(found->value), found->version,
-                        found->expires_at);
-    return {};
+    return GetOwnedRow(db->client, key, key_size, options, row);
   });
 }
 

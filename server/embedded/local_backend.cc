@@ -19,7 +19,8 @@ Error Gone() { return {Errc::kShuttingDown, kGone}; }
 
 class LocalBackend : public ClientBackend, public std::enable_shared_from_this<LocalBackend> {
  public:
-  explicit LocalBackend(std::shared_ptr<NodeGate> gate);
+  explicit LocalBackend(std::shared_ptr<NodeGate> gate,
+                        std::shared_ptr<const ReadSnapshotId> snapshot = nullptr);
   ~LocalBackend() override = default;
 
   void Start(std::uint64_t call, Operation operation,
@@ -42,6 +43,10 @@ class LocalBackend : public ClientBackend, public std::enable_shared_from_this<L
     WithReader([&](const node::DirectReader& reader) { count = reader.Count(range); });
     return count;
   }
+  std::shared_ptr<ClientBackend> HereAsOf(
+      const std::shared_ptr<const ReadSnapshotId>& snapshot) override {
+    return std::make_shared<LocalBackend>(gate_, snapshot);
+  }
   void Cancel(std::uint64_t call) override;
   void Admin(AdminCall call, std::function<void(Result<AdminReply>)> done) override;
   void CountShards(std::chrono::milliseconds timeout,
@@ -62,18 +67,23 @@ class LocalBackend : public ClientBackend, public std::enable_shared_from_this<L
   template <class Read>
   void WithReader(const Read& read) {
     if (closed_ || gate_->refusing()) return;
-    gate_->Enter([&read](const NodeGate::Access& access) { read(*access.reader); });
+    gate_->Enter([this, &read](const NodeGate::Access& access) {
+      snapshot_ ? read(access.reader->AsOf(*snapshot_)) : read(*access.reader);
+    });
   }
   bool GetHere(std::string_view key, Consistency consistency, ReadResult& row);
   std::size_t WorkerOf(const Operation& operation) const;
   bool PostTo(std::size_t worker, std::function<void(const NodeGate::Access&)> task);
 
   const std::shared_ptr<NodeGate> gate_;
+  const std::shared_ptr<const ReadSnapshotId> snapshot_;  // of direct reads; may be null
   std::vector<std::shared_ptr<Calls>> calls_;  // one a worker, each used on that worker only
   std::atomic<bool> closed_{false};
 };
 
-LocalBackend::LocalBackend(std::shared_ptr<NodeGate> gate) : gate_(std::move(gate)) {
+LocalBackend::LocalBackend(std::shared_ptr<NodeGate> gate,
+                           std::shared_ptr<const ReadSnapshotId> snapshot)
+    : gate_(std::move(gate)), snapshot_(std::move(snapshot)) {
   gate_->Enter([this](const NodeGate::Access& access) {
     for (std::size_t i = 0; i < access.workers.size(); ++i) {
       calls_.push_back(std::make_shared<Calls>());

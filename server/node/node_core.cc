@@ -21,6 +21,7 @@ NodeCore::NodeCore(NodeConfig config, std::vector<Executor*> workers, Transport&
   impl_->config = std::move(config);
   impl_->row_cache = std::make_shared<store::RowCache>(impl_->config.memory.row_cache_bytes);
   impl_->head_budget = std::make_shared<store::HeadBudget>(impl_->config.memory.head_cache_bytes);
+  impl_->read_snapshots.SetMemoryLimit(impl_->config.memory.pinned_bytes);
   impl_->transport = &transport;
   for (store::Disk* disk : disks) {
     impl_->move_gates[disk];
@@ -119,7 +120,7 @@ std::uint64_t NodeCore::Operate(std::size_t worker, Operation&& operation, Opera
 }
 
 std::optional<OperationResult> NodeCore::TryRead(std::size_t worker, const Operation& operation) {
-  const bool is_get = operation.kind == OperationKind::kGet;
+  const bool is_get = operation.kind == OperationKind::kGet && !operation.snapshot;
   if (!is_get || operation.consistency != Consistency::kLinearizable) return std::nullopt;
   return impl_->workers[worker]->requests().TryRead(operation.key);
 }
@@ -132,7 +133,9 @@ std::int64_t NodeCore::CertificateEnds() const {
   return impl_->config.certificate_ends ? impl_->config.certificate_ends() : 0;
 }
 
-DirectReader NodeCore::reader() const { return {impl_->local_shards, impl_->control_executor()}; }
+DirectReader NodeCore::reader() const {
+  return {impl_->local_shards, impl_->control_executor(), &impl_->read_snapshots};
+}
 
 void NodeCore::Admin(AdminRequest request, Duration timeout,
                      std::function<void(AdminResponse)> done) {

@@ -119,6 +119,8 @@ std::string RandomBytesOf(Random& random) {
   Randomize(random, value);
   if constexpr (std::is_same_v<T, ScanShardsRequest>) {
     if (value.depths.empty()) value.with_sum = {};  // it needs them
+  } else if constexpr (std::is_same_v<T, RpcRequest>) {
+    if (*value.depth == 0) value.view = {};  // likewise
   }
   return Encode(value);
 }
@@ -186,7 +188,9 @@ TYPED_TEST(MessagesTest, EveryTruncationIsRefused) {
   if constexpr (std::is_same_v<TypeParam, CommandResult>) {
     released_size -= Encode(Decode<CommandResult>(bytes).value().values).size();
   } else if constexpr (std::is_same_v<TypeParam, RpcRequest>) {
-    released_size -= Encode(Decode<RpcRequest>(bytes).value().depth).size();
+    const auto request = Decode<RpcRequest>(bytes).value();
+    later_size -= Encode(request.view).size();
+    released_size = later_size - Encode(request.depth).size();
   } else if constexpr (std::is_same_v<TypeParam, ScanShardsRequest>) {
     const auto request = Decode<ScanShardsRequest>(bytes).value();
     later_size -= Encode(request.with_sum).size();

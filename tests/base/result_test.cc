@@ -38,7 +38,8 @@ TEST(ErrcTest, EveryCodeHasItsOwnName) {
   EXPECT_EQ(names.size(), static_cast<std::size_t>(kMaxErrc) + 1);
   EXPECT_EQ(ErrcName(Errc::kNotFound), "not_found");
   EXPECT_EQ(ErrcName(Errc::kOutcomeUnknown), "outcome_unknown");
-  EXPECT_EQ(ErrcName(kMaxErrc), "unauthorized");
+  EXPECT_EQ(ErrcName(Errc::kUnauthorized), "unauthorized");
+  EXPECT_EQ(ErrcName(kMaxErrc), "snapshot_expired");
   EXPECT_EQ(ErrcName(static_cast<Errc>(200)), "unknown_code");
 }
 

@@ -40,6 +40,10 @@ def test_answers_about_keys_have_the_described_headers(cluster):
     target = f"/v1/kv/s?session={judge.answer(node, 'post', '/v1/sessions')['session']}&sequence="
     judge.data(node, "put", "/v1/kv/{key}", target + "2", "201", b"1")
     judge.answer(node, "put", "/v1/kv/{key}", target + "1", b"1", status="409")
+    snapshot = judge.answer(node, "post", "/v1/snapshots", body=b"", status="201")["id"]
+    judge.answer(node, "get", "/v1/kv", f"/v1/kv?snapshot={snapshot}")
+    expect(node.call("DELETE", f"/v1/snapshots/{snapshot}").status == 204, "the release")
+    judge.answer(node, "get", "/v1/kv", f"/v1/kv?snapshot={snapshot}", status="410")
 
 
 def test_watch_events_are_as_described(cluster):

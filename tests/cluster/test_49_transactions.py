@@ -11,6 +11,8 @@ from credentials import with_tokens
 from harness import expect, wait_until
 from load import keys_of_every_shard, kv
 
+_FENCED = ("--format-level", "5")  # Later levels take a read snapshot instead.
+
 
 def _addresses(nodes):
     return [(node.host, node.http) for node in nodes]
@@ -60,8 +62,16 @@ def test_adding_and_draining_a_node_fails_no_transaction(cluster):
 
 
 def test_a_backup_during_transfers_restores_to_the_total(cluster):
+    _back_up_during_transfers(cluster, lambda told: told["one_instant"])
+
+
+def test_a_fenced_backup_during_transfers_restores_to_the_total(cluster):
+    _back_up_during_transfers(cluster, lambda told: told["transactions_paused_ms"] > 0, *_FENCED)
+
+
+def _back_up_during_transfers(cluster, is_as_expected, *flags):
     """More shards than a node lends to a backup without a fence."""
-    node = cluster.first(shards=64)
+    node = cluster.first(64, *flags)
     bank = Bank(_addresses([node]), threads=4, accounts=64, timeout_s=20).open(node)
     acknowledged = {}
     with bank:
@@ -70,7 +80,7 @@ def test_a_backup_during_transfers_restores_to_the_total(cluster):
             directory = cluster.path(f"backups/{name}")
             acknowledged[directory] = bank.committed()
             told = take_backup(cluster, directory)
-            expect(told["whole_transactions"] and told["transactions_paused_ms"] > 0, f"{told}")
+            expect(told["whole_transactions"] and is_as_expected(told), f"{told}")
         _await_transfers(bank, 30)
     bank.close(node)
     expect(not bank.failures + bank.complaints, f"{bank.failures} {bank.complaints[:3]}")
@@ -103,7 +113,7 @@ def test_a_backup_takes_a_new_cut_when_it_resumes_or_a_node_dies(cluster):
 
 def _backup_waiting_for_a_lock(cluster, lifetime_ms):
     """The process, and a function that tries a transfer."""
-    node = cluster.first(shards=4)
+    node = cluster.first(4, *_FENCED)
     keys = _keys_by_shard(node, 4)
     prepare(cluster, 0, keys[0], home=3, lifetime_ms=lifetime_ms)
     transfer = json.dumps({"ops": [{"op": "add", "key": keys[s], "delta": 1} for s in (1, 2)]})
@@ -133,6 +143,21 @@ def test_an_interrupted_backup_lifts_its_fences(cluster):
     expect(status_of_a_transfer() == 200, "the fences are lifted before they expire")
 
 
+def test_a_backup_that_waits_for_a_lock_lets_other_transfers_pass(cluster):
+    node = cluster.first(4)
+    keys = _keys_by_shard(node, 4)
+    prepare(cluster, 0, keys[0], home=3, lifetime_ms=3_600_000)
+    backup = start_backup(cluster, cluster.path("backup"), arrived=None)
+    wait_until("a pause has ended", lambda: b"\ndecree_read_snapshot_pauses_total 0\n" not in
+               node.call("GET", "/metrics").body, 30)
+    transfer = json.dumps({"ops": [{"op": "add", "key": keys[s], "delta": 1} for s in (1, 2)]})
+    answer = node.call("POST", "/v1/batch?timeout=20s", transfer.encode(), timeout=30)
+    expect(answer.status == 200 and backup.poll() is None, f"{answer}")
+    backup.send_signal(signal.SIGINT)
+    _, error = backup.communicate(timeout=60)
+    expect(backup.returncode == 130, f"interrupted: {backup.returncode} {error!r}")
+
+
 def _backup_as(cluster, role, name):
     cluster.cli_flags = ["--token-file", cluster.path(role + ".token")]
     done = cluster.cli("-o", "json", "backup", cluster.path(name))
@@ -149,7 +174,15 @@ def test_only_a_backup_that_may_split_a_transaction_warns(cluster):
         expect(told == (True, False, False), f"nothing to pause for the {role}: {told}")
     cluster.cli_flags = ["--token-file", cluster.path("boss.token")]
     expect(cluster.cli("upgrade", "finalize").returncode == 0, "the format level rises")
-    wait_until("the node is at level 2", lambda: cluster.cli("add", "n", "1").returncode == 0, 20)
+    wait_until("the node has the level", lambda: cluster.cli("add", "n", "1").returncode == 0, 20)
+    for role in ("reader", "writer"):
+        told = _backup_as(cluster, role, f"snapshot-{role}")
+        expect(told == (True, False, False), f"the {role} takes a snapshot: {told}")
+
+
+def test_a_fence_needs_the_role_write(cluster):
+    cluster.outfit = lambda node: node.flags.extend(_FENCED)
+    with_tokens(cluster)
     told = _backup_as(cluster, "writer", "fenced")
     expect(told == (True, True, False), f"a writer pauses transactions: {told}")
     told = _backup_as(cluster, "reader", "unfenced")

@@ -117,9 +117,48 @@ TEST(CApiCodeTest, CodesEqualThoseOfTheCppApi) {
   EXPECT_CODE(STALE_MAP);
   EXPECT_CODE(CANCELLED);
   EXPECT_CODE(UNAUTHORIZED);
+  EXPECT_CODE(SNAPSHOT_EXPIRED);
 #undef EXPECT_CODE
   EXPECT_STREQ(decree_code_name(256), "unknown_code");
   EXPECT_STREQ(decree_code_name(-1), "unknown_code");
+}
+
+TEST_F(CApiTest, ASnapshotShowsOneInstantAndMayOutliveItsStore) {
+  for (const char* key : {"k1", "k2", "other"}) ASSERT_EQ(Put(key, "old"), DECREE_OK);
+  const decree_snapshot_options_t options{sizeof options, kCTimeoutMs, 0, "k", 1, 0};
+  decree_snapshot_t* snapshot = nullptr;
+  ASSERT_EQ(decree_snapshot_take(db_, &options, &snapshot, Out()), DECREE_OK) << Message();
+  for (const char* key : {"k1", "k3"}) ASSERT_EQ(Put(key, "new"), DECREE_OK);
+
+  decree_row_t* row = nullptr;
+  EXPECT_EQ(decree_snapshot_get(snapshot, "k3", 2, nullptr, &row, Out()), DECREE_NOT_FOUND);
+  ExpectInvalid(decree_snapshot_get(snapshot, "other", 5, nullptr, &row, Out()), "covers only");
+  ExpectInvalid(decree_snapshot_get(nullptr, "k1", 2, nullptr, &row, Out()), "snapshot");
+  ASSERT_EQ(decree_snapshot_get(snapshot, "k1", 2, nullptr, &row, Out()), DECREE_OK) << Message();
+  EXPECT_STREQ(row->value, "old");
+  decree_row_free(row);
+
+  const char* const keys[] = {"k3", "k2"};
+  const size_t sizes[] = {2, 2};
+  ASSERT_EQ(decree_snapshot_multi_get(snapshot, keys, sizes, 2, nullptr, &results_, Out()),
+            DECREE_OK);
+  EXPECT_EQ(decree_results_at(results_, 0)->value, nullptr);
+  EXPECT_STREQ(decree_results_at(results_, 1)->value, "old");
+
+  const decree_scan_options_t range{.struct_size = sizeof range, .prefix = "k", .prefix_size = 1};
+  std::uint64_t count = 0;
+  EXPECT_EQ(decree_snapshot_count(snapshot, &range, &count, Out()), DECREE_OK) << Message();
+  EXPECT_EQ(count, 2U);
+  decree_iterator_t* rows = nullptr;
+  ASSERT_EQ(decree_snapshot_scan(snapshot, &range, &rows, Out()), DECREE_OK) << Message();
+  const decree_row_t* first = nullptr;
+  ASSERT_EQ(decree_iterator_next(rows, &first, Out()), DECREE_OK) << Message();
+  EXPECT_STREQ(first->value, "old");
+
+  decree_close(std::exchange(db_, nullptr));
+  EXPECT_NE(decree_snapshot_count(snapshot, &range, &count, Out()), DECREE_OK);
+  decree_snapshot_free(snapshot);
+  decree_iterator_free(rows);
 }
 
 TEST(CApiCodeTest, ExceptionsBecomeCodes) {

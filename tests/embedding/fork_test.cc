@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <future>
+#include <optional>
 
 #include "decree/lock.h"
 #include "decree/node.h"
@@ -26,6 +27,7 @@ TEST(ForkTest, EveryInheritedHandleFailsAtOnceAndLeavesTheParentAlone) {
   const Client db = node->client();
   Lock lock = Lock::TryAcquire(db, "lock", {.ttl = std::chrono::minutes(10)}).value();
   WatchStream watch = db.Watch({.prefix = "k"}).value();
+  std::optional<Snapshot> snapshot = db.TakeSnapshot({.ttl = std::chrono::hours(1)}).value();
   const pid_t child = fork();
   if (child == 0) {
     std::promise<Result<Version>> put;
@@ -34,7 +36,9 @@ TEST(ForkTest, EveryInheritedHandleFailsAtOnceAndLeavesTheParentAlone) {
         IsRefusedAsInherited(put.get_future().get()) && IsRefusedAsInherited(db.Get("lock")) &&
         IsRefusedAsInherited(node->client().Put("k", "child")) && !lock.held() &&
         IsRefusedAsInherited(lock.Release()) && IsRefusedAsInherited(node->StatusJson()) &&
-        IsRefusedAsInherited(watch.Next(std::chrono::hours(1)));
+        IsRefusedAsInherited(watch.Next(std::chrono::hours(1))) &&
+        IsRefusedAsInherited(snapshot->Get("lock"));
+    snapshot.reset();
     node.reset();
     _exit(refused ? 0 : 1);
   }
@@ -42,6 +46,7 @@ TEST(ForkTest, EveryInheritedHandleFailsAtOnceAndLeavesTheParentAlone) {
   ASSERT_EQ(waitpid(child, &status, 0), child);
   EXPECT_EQ(status, 0);
   EXPECT_TRUE(lock.held());
+  EXPECT_TRUE(snapshot->Get("lock"));
   ASSERT_TRUE(db.Put("k", "parent"));
   EXPECT_EQ(watch.Next(std::chrono::minutes(1)).value().value, "parent");
 }

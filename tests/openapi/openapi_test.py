@@ -46,7 +46,7 @@ def door_routes():
     for path in re.findall(r'path == "(/[^"]+)"', text):
         yield "GET", path
     for name in ("kScanPath", "kKvPrefix", "kBatchPath", "kWatchPath", "kEventsPath", "IsUi",
-                 "kSessionsPath"):
+                 "kSessionsPath", "IsSnapshotPath"):
         assert name in text, name
     for path in ("/", "/ui", "/ui/index.html"):
         yield "GET", path
@@ -57,6 +57,8 @@ def door_routes():
     yield "DELETE", "/v1/kv"
     yield "POST", "/v1/batch"
     yield "POST", "/v1/sessions"
+    yield "POST", "/v1/snapshots"
+    yield "DELETE", "/v1/snapshots/{id}"
     for method in ("GET", "PUT", "DELETE"):
         yield method, "/v1/kv/{key}"
 

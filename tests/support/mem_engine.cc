@@ -73,6 +73,9 @@ class MemView : public RowView {
     if (pinned_->table().Damaged(key)) return pinned_->table().ReportDamage();
     return Copy(pinned_->table().Get(key, pinned_->sequence()));
   }
+  StoredRow TryGet(std::string_view key) const override {
+    return misses_ && misses_() ? Errc::kBusy : Get(key);
+  }
   std::unique_ptr<RowCursor> NewCursor() const override { return NewPrefixCursor({}); }
   std::unique_ptr<RowCursor> NewPrefixCursor(const PrefixRange& range) const override {
     const bool blocking = range.mode == ReadMode::kBlocking;

@@ -79,6 +79,13 @@ TEST(TransactionModelTest, FindsAParentThatServesTheKeysOfItsChild) {
   EXPECT_THAT(ViolationWith(Flaw::kIgnoresDepth, "split-home"), HasSubstr("stored values"));
 }
 
+TEST(TransactionModelTest, FindsThatASnapshotNeedsEachPartOfItsRule) {
+  for (const Flaw flaw : {Flaw::kSnapshotIgnoresVersion, Flaw::kSnapshotChecksLocksAtPin,
+                          Flaw::kSnapshotConfirmsEarly}) {
+    EXPECT_THAT(ViolationWith(flaw, "snapshot"), HasSubstr("explains the snapshot"));
+  }
+}
+
 TEST(TransactionModelTest, FindsALockThatRecoveryLeaves) {
   EXPECT_THAT(ViolationWith(Flaw::kNeverQueries, "retry"), HasSubstr("recovery leaves a lock"));
 }

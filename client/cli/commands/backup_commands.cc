@@ -71,6 +71,7 @@ int Report(Context& context, const BackupOptions& options, const bulk::BackupRep
                       {"base", base},
                       {"begun", manifest.begun_ms},
                       {"whole_transactions", run.whole_transactions},
+                      {"one_instant", run.one_instant},
                       {"transactions_paused_ms", run.paused.count()}};
   answer["partial"] = !manifest.gaps.empty();
   bulk::AddGaps(answer, manifest.GapsById());
@@ -79,6 +80,9 @@ int Report(Context& context, const BackupOptions& options, const bulk::BackupRep
   } else if (!run.whole_transactions) {
     context.err << "decree: warning: this backup is consistent per shard only, and may hold a part "
                    "of a transaction; to pause transactions, it needs the write role\n";
+  } else if (run.instant_missed) {
+    context.err << "decree: warning: three attempts to cut all shards at one instant failed; this "
+                   "backup holds each transaction whole, but its shards are of different moments\n";
   }
   Table table{{"backup", options.directory}, {}};
   table.rows = {{"shards", std::to_string(manifest.shards.size())},

@@ -11,6 +11,7 @@
 #include "client/bulk/for_each.h"
 #include "client/bulk/ordered_jobs.h"
 #include "client/bulk/shard_gaps.h"
+#include "client/cli/bulk/export_snapshot.h"
 #include "client/cli/bulk/partial_export.h"
 #include "client/cli/bulk/rows.h"
 #include "client/cli/bulk/surviving_parts.h"
@@ -36,6 +37,7 @@ struct ExportArgs {
   std::string prefix;
   bool resume = false;
   bool stale = false;
+  bool snapshot = false;
 };
 
 RecordFormat FormatOf(const ExportArgs& args) {
@@ -75,9 +77,11 @@ bool IsTerminalDevice(const std::string& path) {
 class ExportRun {
  public:
   // `last`: the key that an earlier run wrote last; empty: there was none.
-  ExportRun(Context& context, const ExportArgs& args, std::string last, std::ostream& out,
-            bool to_terminal = false)
+  // `snapshot` may be null.
+  ExportRun(Context& context, const ExportArgs& args, ExportSnapshot* snapshot, std::string last,
+            std::ostream& out, bool to_terminal = false)
       : context_(context),
+        db_(snapshot != nullptr ? snapshot->reader() : context.db()),
         format_(FormatOf(args)),
         last_(std::move(last)),
         out_(out),
@@ -92,10 +96,10 @@ class ExportRun {
   ShardGaps gaps() const { return parts_->ById(gaps_); }
 
   Status Run() {
-    const auto shards = context_.db().ShardCount();
+    const auto shards = db_.ShardCount();
     if (!shards) return shards.error();
     shards_ = *shards;
-    parts_.emplace(context_.db(), shards_);
+    parts_.emplace(db_, shards_);
     if (const Status surveyed = may_be_stale_ ? Survey() : Status(); !surveyed) return surveyed;
     if (format_ == RecordFormat::kTsv) {
       context_.err << "note: TSV does not carry TTLs; jsonl and csv do\n";
@@ -258,6 +262,7 @@ class ExportRun {
   }
 
   Context& context_;
+  Client& db_;
   const RecordFormat format_;
   const std::string last_;
   std::ostream& out_;
@@ -273,9 +278,18 @@ class ExportRun {
 // Where rows gather. Another prefix or format has a place of its own, so that nobody goes on with
 // an export of other records.
 std::string PartialPath(const ExportArgs& args) {
-  const std::string end = args.stale ? ".stale.part" : ".part";
+  const std::string end = args.stale ? ".stale.part" : args.snapshot ? ".snapshot.part" : ".part";
   if (args.format.empty() && args.prefix.empty()) return args.file + end;
   return args.file + "." + std::to_string(Hash64(args.format + "/" + args.prefix)) + end;
+}
+
+// Null without --snapshot. `partial` is empty for a stream.
+Result<std::unique_ptr<ExportSnapshot>> OpenSnapshot(Context& context, const ExportArgs& args,
+                                                     const std::string& partial, bool resumes) {
+  if (!args.snapshot) return std::unique_ptr<ExportSnapshot>();
+  const std::string id_file = partial.empty() ? "" : partial + ".id";
+  return resumes ? ExportSnapshot::Resume(context.db(), id_file)
+                 : ExportSnapshot::Take(context.db(), args.prefix, id_file);
 }
 
 int Failed(Context& context, const Status& done, const std::string& what) {
@@ -296,8 +310,10 @@ int ExportToFile(Context& context, const ExportArgs& args) {
   if (!last) return context.Fail(last.error());
   std::ofstream file(partial, std::ios::binary | (args.resume ? std::ios::app : std::ios::trunc));
   if (!file) return context.FailWith(kExitError, "cannot write to " + partial);
-  ExportRun run(context, args, *last, file);
-  Status done = run.Run();
+  const auto opened = OpenSnapshot(context, args, partial, !last->empty());
+  ExportSnapshot* const snapshot = opened ? opened->get() : nullptr;
+  ExportRun run(context, args, snapshot, *last, file);
+  Status done = opened ? run.Run() : opened.error();
   file.close();
   if (done && !file) done = Error(Errc::kIo, "cannot write the exported records");
   const bool compress = input::HasExtension(args.name, ".gz");
@@ -308,16 +324,21 @@ int ExportToFile(Context& context, const ExportArgs& args) {
     if (args.stale) bulk::AddGaps(answer, run.gaps());
     context.out << json::serialize(answer) << '\n';
   }
+  std::error_code failed;
+  const bool resumable = !done && fs::file_size(partial, failed) > 0 && !failed && !args.stale;
+  if (snapshot != nullptr && !resumable) snapshot->Release();
   if (done) return kExitOk;
   const int exit = Failed(context, done, args.file + ": ");
-  std::error_code failed;
-  if (fs::file_size(partial, failed) > 0 && !failed && !args.stale) {
-    context.err << "  next: run the same command with --resume to continue\n";
+  if (!resumable) {
+    fs::remove(partial, failed);
+  } else if (done.error() == Errc::kSnapshotExpired) {
+    context.err << "  next: run the command without --resume to export a new snapshot\n";
+  } else {
+    context.err << "  next: run the same command with --resume to continue"
+                << (args.snapshot ? ", within a minute\n" : "\n");
     if (done.error() == Errc::kUnavailable) {
       context.err << "  if a quorum is lost, use --stale instead to export what survives\n";
     }
-  } else {
-    fs::remove(partial, failed);
   }
   return exit;
 }
@@ -347,7 +368,10 @@ int Export(Context& context, ExportArgs args) {
   if (args.file != "-") device.open(args.file, std::ios::binary);
   std::ostream& out = args.file == "-" ? context.out : device;
   const bool terminal = args.file == "-" ? context.out_is_terminal : IsTerminalDevice(args.file);
-  const Status done = ExportRun(context, args, {}, out, terminal).Run();
+  const auto snapshot = OpenSnapshot(context, args, "", false);
+  if (!snapshot) return context.Fail(snapshot.error());
+  const Status done = ExportRun(context, args, snapshot->get(), {}, out, terminal).Run();
+  if (*snapshot) (*snapshot)->Release();
   out.flush();
   if (done && !out) return context.FailWith(kExitError, "cannot write to " + args.file);
   return done ? int{kExitOk} : Failed(context, done, {});
@@ -377,6 +401,10 @@ void AddExportCommand(CLI::App& app, Context& context) {
                  "If shards have lost their quorum, export what their surviving replicas hold, and "
                  "list the shards that are missing or may be old.")
       ->excludes(resume);
+  dump->add_flag("--snapshot", args->snapshot,
+                 "Export the store as of one instant. --resume then works only while that snapshot "
+                 "lasts, which is a minute after the interruption.")
+      ->excludes("--stale");
   dump->callback(
       [&context, args] { context.run = [args](Context& c) { return Export(c, *args); }; });
 }

@@ -19,9 +19,9 @@
 // neither block nor throw; a blocking call made there, on whichever client, returns
 // kInvalidArgument instead of waiting for itself.
 //
-// With g++ 12, put what holds text (ScanOptions, WatchOptions, AdminCall, WriteBatch, vectors,
-// lambdas) into a variable before a co_await: that compiler destroys such temporaries twice. Other
-// options may be written in place:
+// With g++ 12, put what holds text (ScanOptions, WatchOptions, SnapshotOptions, AdminCall,
+// WriteBatch, vectors, lambdas) into a variable before a co_await: that compiler destroys such
+// temporaries twice. Other options may be written in place:
 // co_await db.AsyncPut(key, value, {.ttl = 10s}, use_awaitable).
 //
 // Limits: keys 1..1024 bytes, values up to 1 MiB; both are any bytes. Larger ones are kTooLarge.
@@ -40,6 +40,7 @@
 #include "decree/multi_write.h"
 #include "decree/result.h"
 #include "decree/scan.h"
+#include "decree/snapshot.h"
 #include "decree/transaction.h"
 #include "decree/types.h"
 #include "decree/watch.h"
@@ -159,6 +160,10 @@ struct CountShardsCall {
   ReadOptions options;
 };
 
+struct TakeSnapshotCall {
+  SnapshotOptions options;
+};
+
 struct TransactCall {
   Transaction::Function function;
   TransactOptions options;
@@ -191,6 +196,7 @@ void Launch(const StatePtr& state, std::uint64_t call, CountShardsCall count,
             Done<std::uint32_t> done);
 void Launch(const StatePtr& state, std::uint64_t call, AdminCall admin, Done<AdminReply> done);
 void Launch(const StatePtr& state, std::uint64_t call, TransactCall transact, Done<void> done);
+void Launch(const StatePtr& state, std::uint64_t call, TakeSnapshotCall take, Done<Snapshot> done);
 void Launch(const StatePtr& state, std::uint64_t call, MultiGetCall get,
             std::function<void(std::vector<Result<Value>>)> done);
 void Launch(const StatePtr& state, std::uint64_t call, MultiWriteCall write,
@@ -305,6 +311,11 @@ class Client {
   // was created with: each stands for all that it has split into, read at their own moments.
   Result<std::uint32_t> ShardCount(ReadOptions options = {}) const;
   Result<ScanPage> ScanShard(std::uint32_t shard, ScanOptions options = {}) const;
+
+  // The store as of one instant, for any number of reads (decree/snapshot.h). On a busy store,
+  // writes pause briefly unless the prefix holds a whole {tag}. kBusy: a node's limit on snapshots
+  // is reached. kImpossible: the cluster is below format level 6.
+  Result<Snapshot> TakeSnapshot(SnapshotOptions options = {}) const;
 
   // What is written from now on, or since an earlier watch (decree/watch.h): whatever is put or
   // deleted after this returned is seen. kUnavailable: a shard has no majority now. Asks every
@@ -479,6 +490,11 @@ class Client {
         state_, detail::ScanShardCall{shard, std::move(options)}, std::forward<Token>(token));
   }
   template <class Token>
+  auto AsyncTakeSnapshot(SnapshotOptions options, Token&& token) const {
+    return detail::StartAsync<Result<Snapshot>>(
+        state_, detail::TakeSnapshotCall{std::move(options)}, std::forward<Token>(token));
+  }
+  template <class Token>
   auto AsyncWatch(WatchOptions options, Token&& token) const {
     return detail::StartAsync<Result<WatchStream>>(state_, detail::WatchCall{std::move(options)},
                                                    std::forward<Token>(token));
@@ -512,6 +528,7 @@ class Client {
 
  private:
   friend std::shared_ptr<ClientBackend> detail::BackendOf(const Client& client);
+  friend class Snapshot;
   friend Result<WatchStream> detail::WatchOneShard(const Client& client, WatchOptions options);
 
   std::shared_ptr<detail::ClientState> state_;

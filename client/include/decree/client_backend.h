@@ -24,6 +24,7 @@ namespace decree {
 struct Operation;        // kv/routing/operation.h
 struct OperationResult;  // kv/routing/operation.h
 struct ReadResult;       // kv/api/command.h
+struct ReadSnapshotId;   // kv/api/read_snapshot.h
 struct AdminCall;        // decree/client.h
 struct AdminReply;       // decree/client.h
 struct KeyRange;         // kv/routing/key_scan.h
@@ -78,6 +79,11 @@ class ClientBackend {
     return std::nullopt;
   }
   virtual std::optional<std::uint64_t> CountHere(const KeyRange& /*range*/) { return std::nullopt; }
+  // A backend whose reads on the calling thread are those of the snapshot. Null: there are none.
+  virtual std::shared_ptr<ClientBackend> HereAsOf(
+      const std::shared_ptr<const ReadSnapshotId>& /*snapshot*/) {
+    return nullptr;
+  }
 
  private:
   std::atomic<std::uint64_t> next_call_{1};

@@ -6,7 +6,7 @@ from typing import Generic, TypeVar
 from urllib.parse import quote
 
 from ._endpoint import Endpoint
-from ._errors import ConditionFailed, Error, Refused, Unavailable
+from ._errors import ConditionFailed, Error, Refused, SnapshotExpired, Unavailable
 from ._http import Response
 from ._identity import Identity, WrongCluster
 from ._ports import choose_port
@@ -103,6 +103,8 @@ def _failure(url: str, response: Response) -> Failure:
     except (ValueError, TypeError):
         problem = {}  # A proxy wrote this response.
     kind = ConditionFailed if status == 412 else Unavailable if status in _TEMPORARY else Refused
+    if problem.get("code") == "snapshot_expired":
+        kind = SnapshotExpired
     error = kind(f"{problem.get('detail', response.reason)} (HTTP {status} from {url})",
                  problem.get("code", "unavailable"), status, problem.get("op"))
     if isinstance(error, ConditionFailed):

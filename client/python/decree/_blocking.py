@@ -9,6 +9,7 @@ from typing import Any, Concatenate, ParamSpec, TypeVar, cast, get_args, get_ori
 from ._client import AsyncClient
 from ._io import BlockingIo, Io
 from ._lock import AsyncLock
+from ._snapshot import AsyncSnapshot
 from ._transaction import AsyncTransaction
 from ._values import Data, Duration, Event
 from ._watch import AsyncWatch
@@ -83,6 +84,32 @@ class Transaction:
     add = _blocking(AsyncTransaction.add)
     scan = _iterating(AsyncTransaction.scan)
     count = _blocking(AsyncTransaction.count)
+
+
+class Snapshot:
+    """The keys with a prefix as of one instant. Close it, or use it in a `with` statement.
+
+    A read outside the prefix raises Refused. After the snapshot's end, it raises SnapshotExpired.
+    """
+
+    def __init__(self, twin: AsyncSnapshot) -> None:
+        self._twin = _run(twin.__aenter__())
+
+    def __enter__(self) -> "Snapshot":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    @property
+    def id(self) -> str:
+        """The value for ?snapshot= over HTTP."""
+        return self._twin.id
+
+    get = _blocking(AsyncSnapshot.get)
+    scan = _iterating(AsyncSnapshot.scan)
+    count = _blocking(AsyncSnapshot.count)
+    close = _blocking(AsyncSnapshot.close)
 
 
 class Watch:
@@ -206,6 +233,14 @@ class Client:
             return _run(self._twin.transact(run, max_runs=max_runs, timeout=timeout))
         except _Stopped as stopped:
             raise stopped.args[0] from None
+
+    def snapshot(self, prefix: Data = "", *, ttl: Duration | None = None,
+                 timeout: float | None = None) -> Snapshot:
+        """Takes a snapshot of the keys with a prefix. All its reads see one instant of this call.
+
+        ttl: It ends when it has not been read for this long: a minute, or at most an hour.
+        """
+        return Snapshot(self._twin.snapshot(prefix, ttl=ttl, timeout=timeout))
 
     def watch(self, prefix: Data = "", *, key: Data | None = None, initial: bool = False,
               cursor: str | None = None) -> Watch:

@@ -1,12 +1,13 @@
 """Sends requests with one timeout, from a thread or from a task."""
 import time
-from collections.abc import Awaitable
+from collections.abc import AsyncIterator, Awaitable
 from typing import NamedTuple, TypeVar
 
 from ._attempt import Request
 from ._delivery import Delivery
 from ._io import Io
-from ._values import timeout_seconds
+from ._requests import page, rows_wanted
+from ._values import Item, Query, timeout_seconds, to_int
 
 T = TypeVar("T")
 
@@ -34,3 +35,13 @@ class Caller(NamedTuple):
     def call(self, request: Request[T]) -> Awaitable[T]:
         self.delivery.require_open()
         return self.io.call(self.delivery.send(request, self.deadline()), self.timeout_s)
+
+    async def scan(self, query: Query, limit: int | None, page_size: int) -> AsyncIterator[Item]:
+        wanted, cursor, page_size = rows_wanted(limit), None, to_int(page_size, "page_size")
+        while wanted:
+            rows = await self.call(page(query, cursor, min(wanted, page_size)))
+            for item in rows.items:
+                yield item
+            if rows.cursor is None:
+                return
+            wanted, cursor = wanted - len(rows.items), rows.cursor

@@ -9,9 +9,10 @@ from ._delivery import Delivery
 from ._feed import Feed
 from ._io import AsyncIo, Io
 from ._lock import AsyncLock
-from ._requests import PAGE_ROWS, Range, rows_wanted
+from ._requests import PAGE_ROWS, Range
+from ._snapshot import AsyncSnapshot
 from ._transaction import AsyncTransaction, transact
-from ._values import Data, Duration, Item, Query, Result, to_bytes, to_int
+from ._values import Data, Duration, Item, Query, Result, to_bytes
 from ._watch import AsyncWatch
 
 T = TypeVar("T")
@@ -92,18 +93,12 @@ class AsyncClient:
                    timeout: float | None = None) -> AsyncIterator[Item]:
         """Yields up to `limit` items in key order, from `start` up to but excluding `end`.
 
-        A scan is not a snapshot. With `keys_only`, the values are empty. `timeout` is per page.
+        For one instant, use snapshot(). With `keys_only`, the values are empty. `timeout` is
+        per page.
         """
         query = Range(prefix, start, end).query(stale=stale, reverse=reverse, keys_only=keys_only)
-        wanted, cursor = rows_wanted(limit), None
-        caller, page_size = self._caller.within(timeout), to_int(page_size, "page_size")
-        while wanted:
-            page = await caller.call(_requests.page(query, cursor, min(wanted, page_size)))
-            for item in page.items:
-                yield item
-            if page.cursor is None:
-                return
-            wanted, cursor = wanted - len(page.items), page.cursor
+        async for item in self._caller.within(timeout).scan(query, limit, page_size):
+            yield item
 
     async def count(self, prefix: Data = "", *, start: Data = "", end: Data = "",
                     stale: bool = False, timeout: float | None = None) -> int:
@@ -122,6 +117,11 @@ class AsyncClient:
                        max_runs: int | None = None, timeout: float | None = None) -> T:
         """Like Client.transact(), for a coroutine function."""
         return await transact(self._caller.within(timeout), function, max_runs)
+
+    def snapshot(self, prefix: Data = "", *, ttl: Duration | None = None,
+                 timeout: float | None = None) -> AsyncSnapshot:
+        """Like Client.snapshot(), but it is taken when `async with` enters it."""
+        return AsyncSnapshot(self._caller, to_bytes(prefix), ttl, timeout)
 
     def watch(self, prefix: Data = "", *, key: Data | None = None, initial: bool = False,
               cursor: str | None = None) -> AsyncWatch:

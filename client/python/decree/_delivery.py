@@ -11,7 +11,7 @@ from urllib.parse import quote
 
 from ._attempt import Failure, Request, attempt
 from ._endpoint import Endpoint, Pool
-from ._errors import ConditionFailed, Error, OutcomeUnknown, Refused, Unavailable
+from ._errors import ConditionFailed, Error, OutcomeUnknown, Refused, SnapshotExpired, Unavailable
 from ._fork import PerProcess
 from ._identity import Identity
 from ._repeat_key import key_of, ticket_in_key
@@ -165,7 +165,9 @@ class Delivery:
             if ended.unfit:
                 fit.discard(url)
                 error = Unavailable(str(error), "unavailable") if fit else error
-            if not isinstance(error, Unavailable):
+            # A node gives a snapshot up when it cannot reach a holder within the attempt's time.
+            stalled = time.monotonic() - began > timeout_s / 2
+            if not isinstance(error, (Unavailable, SnapshotExpired) if stalled else Unavailable):
                 break
             url = self.fail_over(url)
             if time.monotonic() - began > attempt_s / 2:

@@ -37,6 +37,12 @@ class Refused(Error):
     __module__ = "decree"
 
 
+class SnapshotExpired(Refused):
+    """The snapshot has ended, or a node that holds a part of it is gone. Take a new one."""
+
+    __module__ = "decree"
+
+
 class Unavailable(Error):
     """No node served the request before the timeout. Nothing was written."""
 

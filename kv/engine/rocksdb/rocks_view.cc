@@ -139,6 +139,9 @@ class RocksView : public RowView {
   StoredRow Get(std::string_view key) const override {
     return GetRow(moment_->database(), moment_->options(), key, ReadMode::kBlocking);
   }
+  StoredRow TryGet(std::string_view key) const override {
+    return GetRow(moment_->database(), moment_->options(), key, ReadMode::kNonBlocking);
+  }
   std::unique_ptr<RowCursor> NewCursor() const override { return NewPrefixCursor({}); }
   std::unique_ptr<RowCursor> NewLongCursor() const override {
     return std::make_unique<RocksCursor>(moment_, PrefixRange{}, kReadAhead);

@@ -40,8 +40,9 @@ enum class Errc : std::uint8_t {
   kStaleMap = 19,           // this node does not hold the shard (internal: callers refresh the map)
   kCancelled = 20,          // the caller gave up
   kUnauthorized = 21,       // token missing or wrong
+  kSnapshotExpired = 22,    // the read snapshot has ended, or a node that holds it is gone
 };
-inline constexpr Errc kMaxErrc = Errc::kUnauthorized;  // the last of them
+inline constexpr Errc kMaxErrc = Errc::kSnapshotExpired;  // the last of them
 
 std::string_view ErrcName(Errc code);  // "not_found": the `code` field of problem+json
 bool IsRetryable(Errc code);           // the same call may succeed later

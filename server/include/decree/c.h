@@ -50,7 +50,8 @@ enum decree_code {
   DECREE_NOT_LEADER = 18,          // internal: the client follows the leader
   DECREE_STALE_MAP = 19,           // internal: the client refreshes its shard map
   DECREE_CANCELLED = 20,           // the call was abandoned
-  DECREE_UNAUTHORIZED = 21         // the token is missing or wrong
+  DECREE_UNAUTHORIZED = 21,        // the token is missing or wrong
+  DECREE_SNAPSHOT_EXPIRED = 22     // the snapshot has ended, or a node that holds it is gone
 };
 
 // Bits of the `flags` fields. Each is valid only in the options named here.
@@ -71,6 +72,7 @@ typedef struct decree_iterator_t decree_iterator_t;  // a scan in progress
 typedef struct decree_batch_t decree_batch_t;        // operations to execute atomically
 typedef struct decree_results_t decree_results_t;    // the results of a batch
 typedef struct decree_transaction_t decree_transaction_t;  // one run of a transaction's function
+typedef struct decree_snapshot_t decree_snapshot_t;        // the store as of one instant
 
 // As the ttl_ms of a put: the key keeps its expiry, and a new key gets none.
 #define DECREE_KEEP_TTL (UINT64_C(1) << 63)
@@ -131,6 +133,17 @@ struct decree_batch_options_t {
 };
 typedef struct decree_batch_options_t decree_batch_options_t;  // see the struct
 
+// Options of decree_snapshot_take.
+struct decree_snapshot_options_t {
+  size_t struct_size;   // sizeof this struct
+  uint32_t timeout_ms;  // 0: the connection's timeout, but at least 10 s
+  uint32_t flags;       // must be 0
+  const char* prefix;   // only keys that start with it can be read
+  size_t prefix_size;   // 0: any key
+  uint64_t ttl_ms;      // it ends when unused for this long, at most an hour; 0: a minute
+};
+typedef struct decree_snapshot_options_t decree_snapshot_options_t;  // see the struct
+
 // The library's release, such as "0.1.0". The string is static.
 const char* decree_version(void);
 // The name of a code, such as "not_found", or "unknown_code". The string is static.
@@ -177,7 +190,7 @@ int decree_put(decree_t* db, const char* key, size_t key_size, const char* value
 int decree_delete(decree_t* db, const char* key, size_t key_size,
                   const decree_write_options_t* options, int* deleted, decree_error_t** error);
 
-// Starts a scan in key order and fetches its first page. A scan is not a snapshot of the store.
+// Starts a scan in key order and fetches its first page. Its rows are not of one instant.
 // Free the iterator with decree_iterator_free.
 int decree_scan(decree_t* db, const decree_scan_options_t* options, decree_iterator_t** iterator,
                 decree_error_t** error);
@@ -187,6 +200,29 @@ int decree_iterator_next(decree_iterator_t* iterator, const decree_row_t** row,
                          decree_error_t** error);
 // Frees an iterator, before or after decree_close.
 void decree_iterator_free(decree_iterator_t* iterator);
+
+// Takes a snapshot, whose reads all see one instant. They fail with DECREE_INVALID_ARGUMENT outside
+// its prefix, and with DECREE_SNAPSHOT_EXPIRED once it has ended. Threads may share it.
+int decree_snapshot_take(decree_t* db, const decree_snapshot_options_t* options,
+                         decree_snapshot_t** snapshot, decree_error_t** error);
+// As decree_get.
+int decree_snapshot_get(const decree_snapshot_t* snapshot, const char* key, size_t key_size,
+                        const decree_read_options_t* options, decree_row_t** row,
+                        decree_error_t** error);
+// Reads `count` keys. The value of a result is NULL if its key does not exist. Free the results
+// with decree_results_free.
+int decree_snapshot_multi_get(const decree_snapshot_t* snapshot, const char* const* keys,
+                              const size_t* key_sizes, size_t count,
+                              const decree_read_options_t* options, decree_results_t** results,
+                              decree_error_t** error);
+// As decree_scan. The iterator keeps the snapshot.
+int decree_snapshot_scan(const decree_snapshot_t* snapshot, const decree_scan_options_t* options,
+                         decree_iterator_t** iterator, decree_error_t** error);
+// Counts the keys of a range.
+int decree_snapshot_count(const decree_snapshot_t* snapshot, const decree_scan_options_t* options,
+                          uint64_t* count, decree_error_t** error);
+// Releases a snapshot, before or after decree_close.
+void decree_snapshot_free(decree_snapshot_t* snapshot);
 
 // Creates an empty batch, or returns NULL if memory is exhausted. If adding an operation fails,
 // decree_batch_execute fails with the same code and a message, so one check at the end is enough.

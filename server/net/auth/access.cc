@@ -13,6 +13,7 @@
 #include "server/net/http/handlers/http_kv.h"
 #include "server/net/http/handlers/http_scan.h"
 #include "server/net/http/handlers/http_session.h"
+#include "server/net/http/handlers/http_snapshot.h"
 #include "server/net/http/handlers/http_ui.h"
 #include "server/net/http/handlers/http_watch.h"
 #include "server/net/http/http_cors.h"
@@ -44,6 +45,7 @@ Role NeededToAsk(std::string_view path) {
 Role Needed(const HttpRequest& request, std::string_view path) {
   if (request.safe()) return NeededToAsk(path);
   if (request.verb == Verb::kPost && path == kBatchPath) return Role::kRead;  // see read_only
+  if (IsSnapshotPath(path)) return Role::kRead;
   return IsData(path) ? Role::kWrite : Role::kAdmin;
 }
 
@@ -87,6 +89,13 @@ std::string NarrowBody(std::string_view allowed, RpcRequest& request) {
   if (!Narrow(allowed, &body->prefix)) return OutsideText(allowed);
   request.body = Encode(*body);
   return {};
+}
+
+// Not narrowed, because the ID would then cover less than its taker believes.
+template <class Request>
+std::string WhyNotSnapshot(std::string_view allowed, const RpcRequest& request) {
+  const auto body = Decode<Request>(request.body);
+  return !body || body->prefix.starts_with(allowed) ? std::string() : OutsideText(allowed);
 }
 
 std::string WhyNotWrite(std::string_view allowed, RpcRequest& request) {
@@ -145,7 +154,7 @@ Role Needed(const RpcRequest& request) {
 
 bool IsData(std::string_view path) {
   return path.starts_with(kKvPrefix) || path == kScanPath || path == kWatchPath ||
-         path == kBatchPath || path == kSessionsPath;
+         path == kBatchPath || path == kSessionsPath || IsSnapshotPath(path);
 }
 
 bool Narrow(std::string_view allowed, std::string* prefix) {
@@ -249,6 +258,10 @@ std::string WhyNot(const Access& access, RpcRequest& request) {
       return NarrowBody<WatchRequest>(access.prefix, request);
     case Method::kSubscribe:
       return NarrowBody<SubscribeRequest>(access.prefix, request);
+    case Method::kTakeReadSnapshot:
+      return WhyNotSnapshot<TakeReadSnapshot>(access.prefix, request);
+    case Method::kReleaseReadSnapshot:
+      return WhyNotSnapshot<ReleaseReadSnapshot>(access.prefix, request);
     case Method::kWrite:
       return WhyNotWrite(access.prefix, request);
     default:

@@ -45,6 +45,8 @@ int StatusOf(Errc code) {
       return 507;
     case Errc::kUnauthorized:
       return 401;
+    case Errc::kSnapshotExpired:
+      return 410;
     case Errc::kCorruption:
     case Errc::kIo:
     case Errc::kWrongCluster:
@@ -57,7 +59,7 @@ int StatusOf(Errc code) {
 }  // namespace
 
 std::string_view StatusText(int status) {
-  static constexpr std::array<std::pair<int, std::string_view>, 31> kTexts = {{
+  static constexpr std::array<std::pair<int, std::string_view>, 32> kTexts = {{
       {100, "Continue"},
       {200, "OK"},
       {201, "Created"},
@@ -72,6 +74,7 @@ std::string_view StatusText(int status) {
       {405, "Method Not Allowed"},
       {408, "Request Timeout"},
       {409, "Conflict"},
+      {410, "Gone"},
       {411, "Length Required"},
       {412, "Precondition Failed"},
       {413, "Content Too Large"},

@@ -148,6 +148,24 @@ void AddRequests(Text& text, const node::HostTimes& times) {
   text.Durations(name, "op=\"write\"", times.writes);
 }
 
+void Add(Text& text, const node::ReadSnapshotFigures& figures) {
+  const auto seconds = [](Duration time) {
+    return Seconds(std::chrono::duration<double>(time).count());
+  };
+  text.Family("decree_read_snapshots", "gauge", "Read snapshots of which this node holds views.");
+  text.Sample("decree_read_snapshots", std::to_string(figures.snapshots));
+  text.Family("decree_read_snapshot_oldest_seconds", "gauge", "Age of the oldest of them.");
+  text.Sample("decree_read_snapshot_oldest_seconds", seconds(figures.oldest_age));
+  text.Family("decree_read_snapshot_memory_bytes", "gauge",
+              "Recent writes that they keep in memory.");
+  text.Sample("decree_read_snapshot_memory_bytes", std::to_string(figures.pinned_bytes));
+  text.Family("decree_read_snapshot_pauses_total", "counter",
+              "Times that leaders on this node paused writes for a read snapshot or a backup.");
+  text.Sample("decree_read_snapshot_pauses_total", std::to_string(figures.pauses));
+  text.Family("decree_read_snapshot_pause_seconds_total", "counter", "Length of those pauses.");
+  text.Sample("decree_read_snapshot_pause_seconds_total", seconds(figures.paused));
+}
+
 void Add(Text& text, const node::HostTimes& times) {
   AddRequests(text, times);
   text.Family("decree_requests_total", "counter",
@@ -465,6 +483,7 @@ std::string ToPrometheus(const HttpMetrics& metrics, const NodeFacts& facts,
   text.Family("decree_local_reads_total", "counter",
               "Reads that ran on the calling thread of an embedding program.");
   text.Sample("decree_local_reads_total", std::to_string(figures.direct_reads));
+  Add(text, figures.read_snapshots);
   Add(text, process);
   return text.Take();
 }

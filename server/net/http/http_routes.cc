@@ -13,6 +13,7 @@
 #include "server/net/http/handlers/http_kv.h"
 #include "server/net/http/handlers/http_ready.h"
 #include "server/net/http/handlers/http_scan.h"
+#include "server/net/http/handlers/http_snapshot.h"
 #include "server/net/http/handlers/http_ui.h"
 #include "server/net/http/handlers/http_watch.h"
 #include "server/net/http/handlers/openapi.h"
@@ -119,6 +120,13 @@ std::optional<HttpResponse> WrongCluster(const HttpRequest& request, ClusterId o
                          "; check the client's endpoints"});
 }
 
+// Nodes of earlier releases would close their links if they were asked for a view.
+std::optional<HttpResponse> WrongSnapshot(const Operation& operation, const NodeDoor& node) {
+  if (!operation.snapshot || node.format_level() >= kFormatLevel6) return std::nullopt;
+  return ErrorResponse(node.ready() ? Errc::kSnapshotExpired : Errc::kUnavailable,
+                       "this node has not reached format level 6, which snapshots need");
+}
+
 bool IsKvVerb(const HttpRequest& request) {
   return request.safe() || request.verb == Verb::kPut || request.verb == Verb::kDelete;
 }
@@ -175,6 +183,7 @@ std::uint64_t HttpRoutes::Handle(std::size_t worker, HttpRequest&& request, Http
     if (path.starts_with(kKvPrefix)) return Key(worker, request, *target, std::move(done));
     if (path == kScanPath) return Scan(worker, request, *target, Signing(std::move(done)));
     if (path == kBatchPath) return Batch(worker, request, *target, Signing(std::move(done)));
+    if (IsSnapshotPath(path)) return Snapshot(worker, request, *target, Signing(std::move(done)));
   }
   Route(worker, request, target, std::move(done));
   return 0;
@@ -244,6 +253,7 @@ std::uint64_t HttpRoutes::Key(std::size_t worker, HttpRequest& request, const Ta
   if (!operation.key.starts_with(request.only_prefix)) {
     return refuse(OutsideThePrefix(request.only_prefix));
   }
+  if (auto wrong = WrongSnapshot(operation, door_)) return refuse(std::move(*wrong));
   const HttpSessions sessions = SessionsOf(worker, request);
   if (auto wrong = sessions.Attach(target, &operation)) return refuse(std::move(*wrong));
   // The session would remember the 412 of the first version that is tried.
@@ -286,11 +296,28 @@ std::uint64_t HttpRoutes::Scan(std::size_t worker, const HttpRequest& request, c
   }
   done = Compressing(runtime_.executor(worker), request.accept_encoding, std::move(done));
   Operation operation = ToOperation(*query);
+  operation.snapshot = query->snapshot;
+  if (auto wrong = WrongSnapshot(operation, door_)) return Refuse(done, std::move(*wrong));
   return door_.Operate(
       worker, std::move(operation),
       [query = std::move(*query), done = std::move(done)](OperationResult&& result) {
         done(ScanResponse(query, std::move(result)));
       });
+}
+
+std::uint64_t HttpRoutes::Snapshot(std::size_t worker, const HttpRequest& request,
+                                   const Target& target, HttpDone done) {
+  Operation operation;
+  if (auto wrong = ParseSnapshotRequest(request, target, &operation)) {
+    return Refuse(done, std::move(*wrong));
+  }
+  if (!operation.key.starts_with(request.only_prefix)) {
+    return Refuse(done, OutsideThePrefix(request.only_prefix));
+  }
+  return Operate(door_, worker, std::move(operation),
+                 [done = std::move(done)](const OperationResult& result) {
+                   done(SnapshotResponse(result));
+                 });
 }
 
 void HttpRoutes::Watch(std::size_t worker, const HttpRequest& request, const Target& target,

@@ -39,6 +39,8 @@ class HttpRoutes {
                        Operation&& operation, HttpDone&& done);
   std::uint64_t Scan(std::size_t worker, const HttpRequest& request, const Target& target,
                      HttpDone done);
+  std::uint64_t Snapshot(std::size_t worker, const HttpRequest& request, const Target& target,
+                         HttpDone done);
   void Watch(std::size_t worker, const HttpRequest& request, const Target& target, HttpDone done);
   std::uint64_t Batch(std::size_t worker, HttpRequest& request, const Target& target,
                       HttpDone done);

@@ -11,6 +11,7 @@
 #include "kv/api/split.h"
 #include "kv/base/cluster_name.h"
 #include "server/net/auth/access.h"
+#include "server/net/http/handlers/http_snapshot.h"
 #include "server/net/rpc/client_relay.h"
 #include "server/net/rpc/old_client.h"
 #include "server/net/rpc/peer.h"
@@ -202,6 +203,11 @@ Status NativeSession::Admit(RpcRequest& request) {
   if (token_ && generation_ != guard_->generation()) Recognize();
   if (!access_) return Error(Errc::kUnavailable, kTokenNotHeardOf);
   if (token_ && access_->role == Role::kNone) return unless(kTokenUnknown);
+  if (request.method == Method::kTakeReadSnapshot) {
+    Result<TakeReadSnapshot> take = DecodeRequest<Method::kTakeReadSnapshot>(request);
+    if (take) take->owner = SnapshotOwnerOf(token_);
+    if (take) request.body = Encode(*take);
+  }
   return unless(WhyNot(*access_, request));
 }
 

@@ -4,6 +4,7 @@
 // - requests that other nodes forward, which count against the node that received them;
 // - batches across shards that get large values, below format level 3;
 // - a backup, for which each worker remembers up to 32 MiB of recently written keys;
+// - read snapshots, which keep recent writes of up to a quarter of the budget;
 // - several stalled peers at once, each with its own queue;
 // - many busy replicas, each with its sessions and the keys of its writes in flight.
 #include "server/node/common/memory_budget.h"
@@ -33,6 +34,7 @@ MemoryBudget SharesOf(const MemorySettings& settings) {
   budget.total_bytes = settings.total_bytes;
   budget.retained_log_bytes = std::min(10 * percent, budget.retained_log_bytes);
   budget.request_bytes = std::min(20 * percent, kMaxRequestShareBytes);
+  budget.pinned_bytes = 25 * percent;
   // Counted once: the queue is above the writes in progress, so only a stalled peer fills it.
   budget.peer_queue_bytes = std::min(10 * percent, budget.peer_queue_bytes);
   // The last 5% are left for memory that the allocator holds but does not use.

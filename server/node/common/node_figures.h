@@ -12,6 +12,7 @@
 #include "kv/engine/row_cache.h"
 #include "kv/fs/disk_counts.h"
 #include "rebalance/monitor/limit_usage.h"
+#include "server/node/local_reads/read_snapshot_table.h"
 
 namespace decree::node {
 
@@ -137,6 +138,7 @@ struct NodeFigures {
   std::optional<Placement> placement;
   std::uint64_t memory_budget_bytes = 0;
   store::RowCache::Counts row_cache;
+  ReadSnapshotFigures read_snapshots;
   std::uint64_t direct_reads = 0;  // that ran on the threads of an embedding program
   std::int64_t clock_skew_ms = 0;  // of this node's wall clock from the majority's
 };

@@ -16,6 +16,7 @@
 #include "server/node/common/old_clients.h"
 #include "server/node/common/space_ledger.h"
 #include "server/node/local_reads/local_shards.h"
+#include "server/node/local_reads/read_snapshot_table.h"
 
 namespace decree::node {
 
@@ -50,6 +51,7 @@ struct NodeResources {
   SpaceLedgers space_ledgers;                            // likewise
   std::map<const store::Disk*, DiskHealth> disk_health;  // likewise
   LocalShards local_shards;
+  ReadSnapshotTable read_snapshots;
   OldClients old_clients;
 
   NodeId node() const { return NodeId{node_id.load(std::memory_order_acquire)}; }

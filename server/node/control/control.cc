@@ -105,6 +105,7 @@ NodeFigures Control::Figures() {
   figures.clock_skew_ms = clocks_.Report().skew_ms[identity_.node];
   figures.memory_budget_bytes = node_->config.memory.total_bytes;
   if (node_->row_cache) figures.row_cache = node_->row_cache->Count();
+  figures.read_snapshots = node_->read_snapshots.Figures(node_->control_executor().Now());
   for (const LocalShard& shard : node_->local_shards.all()) {
     figures.direct_reads += shard.direct_reads();
     figures.times.follower_reads += shard.reads(ReadPath::kFollower);

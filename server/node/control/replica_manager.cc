@@ -140,8 +140,14 @@ void ReplicaManager::OnBuried(const DestroyReplica& destroy, Catalog* home, RpcR
   if (!home) return done({});
   Worker& worker = node_->WorkerOf(destroy.key.shard);
   worker.executor().Post([this, &worker, home, destroy, done = std::move(done)] {
-    worker.CloseReplica(destroy.key);
-    EraseData(*home, destroy, done);
+    if (!worker.RetireReplica(destroy.key)) return EraseData(*home, destroy, done);
+    // The move must not wait for read snapshots.
+    SOMETIMES(view_outlives_its_replica);
+    node_->control_executor().Post([this, home, destroy, done] {
+      home->disk().log().Forget(destroy.key);  // views need only the rows
+      EraseLater(*home, destroy, Errc::kConflict);
+      done({});
+    });
   });
 }
 

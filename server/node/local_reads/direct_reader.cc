@@ -5,6 +5,7 @@
 
 #include "kv/api/shard_ranges.h"
 #include "kv/base/bug.h"
+#include "kv/state/kv_reads.h"
 #include "kv/state/kv_rows.h"
 #include "server/node/local_reads/merged_cursor.h"
 
@@ -76,7 +77,33 @@ void ReadTogether(const LocalShard& shard, std::span<const LocatedKey> keys,
 
 }  // namespace
 
+DirectReader DirectReader::AsOf(const ReadSnapshotId& snapshot) const {
+  DirectReader reader = *this;
+  reader.snapshot_ = &snapshot;
+  return reader;
+}
+
+std::shared_ptr<const PinnedViews> DirectReader::UseSnapshot() const {
+  return snapshots_->Use(snapshot_->number, clock_.Now());
+}
+
+std::optional<ReadResult> DirectReader::GetPinned(const PinnedViews* views,
+                                                  std::string_view key) const {
+  const PinnedView* pinned = FindView(views, *snapshot_, snapshot_->ranges.Locate(key));
+  if (pinned == nullptr) return std::nullopt;
+  Result<ReadResult> row =
+      store::ToReadResult(pinned->view->TryGet(store::DataKey(key)), pinned->time);
+  if (row) return *std::move(row);
+  return row.error() == Errc::kNotFound ? std::optional(ReadResult()) : std::nullopt;
+}
+
+MergedCursor DirectReader::NewCursor(const KeyRange& range) const {
+  if (snapshot_ == nullptr) return {shards_, range, clock_.Now()};
+  return {UseSnapshot(), *snapshot_, range};
+}
+
 std::optional<ReadResult> DirectReader::Get(std::string_view key, Consistency consistency) const {
+  if (snapshot_ != nullptr) return GetPinned(UseSnapshot().get(), key);
   const std::uint64_t hash = HashOfKey(key);
   const LocalShard* shard = shards_.Locate(hash);
   if (shard == nullptr) return std::nullopt;
@@ -89,6 +116,11 @@ std::optional<ReadResult> DirectReader::Get(std::string_view key, Consistency co
 std::vector<std::optional<ReadResult>> DirectReader::GetMany(std::span<const std::string> keys,
                                                              Consistency consistency) const {
   std::vector<std::optional<ReadResult>> rows(keys.size());
+  if (snapshot_ != nullptr) {
+    const std::shared_ptr<const PinnedViews> views = UseSnapshot();
+    for (std::size_t i = 0; i < keys.size(); ++i) rows[i] = GetPinned(views.get(), keys[i]);
+    return rows;
+  }
   if (shards_.roots() == 0) return rows;
   std::vector<LocatedKey> located;
   located.reserve(keys.size());
@@ -114,7 +146,7 @@ std::vector<std::optional<ReadResult>> DirectReader::GetMany(std::span<const std
 
 std::optional<bool> DirectReader::Scan(KeyRange range, const RowVisitor& visit) const {
   NarrowToTag(range);
-  MergedCursor cursor(shards_, range, clock_.Now());
+  MergedCursor cursor = NewCursor(range);
   std::size_t rows = 0;
   std::size_t bytes = 0;
   for (; cursor.Valid(); cursor.Next()) {
@@ -133,7 +165,7 @@ std::optional<bool> DirectReader::Scan(KeyRange range, const RowVisitor& visit) 
 std::optional<std::uint64_t> DirectReader::Count(KeyRange range) const {
   NarrowToTag(range);
   for (std::uint64_t count = 0;;) {
-    MergedCursor cursor(shards_, range, clock_.Now());
+    MergedCursor cursor = NewCursor(range);
     for (; cursor.Valid(); cursor.Next()) {
       count += cursor.expired() ? 0 : 1;
       if (cursor.visited_bytes() > kMaxVisitedBytes) break;

@@ -6,22 +6,30 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "kv/api/read_snapshot.h"
 #include "kv/base/executor.h"
 #include "kv/routing/key_scan.h"
 #include "server/node/local_reads/local_shards.h"
+#include "server/node/local_reads/read_snapshot_table.h"
 
 namespace decree::node {
+
+class MergedCursor;
 
 class DirectReader {
  public:
   // Any thread. The executor is used only as a clock.
-  DirectReader(const LocalShards& shards, Executor& clock) : shards_(shards), clock_(clock) {}
+  DirectReader(const LocalShards& shards, Executor& clock, ReadSnapshotTable* snapshots = nullptr)
+      : shards_(shards), clock_(clock), snapshots_(snapshots) {}
+  // A reader of the snapshot's views on this node. The reads must be within its prefix.
+  DirectReader AsOf(const ReadSnapshotId& snapshot) const;
 
   // An absent key has version 0.
   std::optional<ReadResult> Get(std::string_view key, Consistency consistency) const;
@@ -34,8 +42,14 @@ class DirectReader {
   std::optional<std::uint64_t> Count(KeyRange range) const;
 
  private:
+  std::shared_ptr<const PinnedViews> UseSnapshot() const;
+  std::optional<ReadResult> GetPinned(const PinnedViews* views, std::string_view key) const;
+  MergedCursor NewCursor(const KeyRange& range) const;
+
   const LocalShards& shards_;
   Executor& clock_;
+  ReadSnapshotTable* snapshots_;
+  const ReadSnapshotId* snapshot_ = nullptr;  // null: it reads the present rows
 };
 
 }  // namespace decree::node

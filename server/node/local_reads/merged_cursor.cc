@@ -14,8 +14,9 @@ namespace decree::node {
 
 // Each member may refer to those above it.
 struct MergedCursor::Source {
-  const LocalShard* shard = nullptr;
+  const LocalShard* shard = nullptr;  // these two are null for the view of a snapshot
   LocalShard::Pin state;
+  ShardTime time;
   store::EmptyRanges empty_ranges;
   std::unique_ptr<store::RowView> view;
   std::optional<store::OwnKeysView> own_keys;
@@ -36,6 +37,34 @@ MergedCursor::MergedCursor(const LocalShards& shards, const KeyRange& range, Ins
     failed_ = failed_ || !Open(*source, range.limit);
     if (failed_) return;
     Push(*source);
+  }
+  CheckFirstRow();
+}
+
+MergedCursor::MergedCursor(std::shared_ptr<const PinnedViews> views, const ReadSnapshotId& snapshot,
+                           const KeyRange& range)
+    : keys_(RemainingKeys(range)),
+      bounds_(keys_),
+      order_{range.reverse},
+      consistency_(Consistency::kStale),
+      now_(),
+      views_(std::move(views)) {
+  const std::vector<ShardAtDepth> shards =
+      NamesOneShard(range.prefix)
+          ? std::vector<ShardAtDepth>{{snapshot.ranges.Locate(range.prefix)}}
+          : snapshot.ranges.All();
+  const auto view_of = [&](ShardAtDepth shard) {
+    return FindView(views_.get(), snapshot, shard.id);
+  };
+  failed_ = !std::ranges::all_of(shards, view_of);
+  for (const ShardAtDepth shard : shards) {
+    if (failed_ || bounds_.from >= bounds_.until) return;
+    const PinnedView& pinned = *view_of(shard);
+    Source& source = *sources_.emplace_back(std::make_unique<Source>());
+    source.time = pinned.time;
+    NewCursor(source, *pinned.view, pinned.has_foreign_rows ? &pinned.range : nullptr, range.limit);
+    source.cursor->Seek(start());
+    Push(source);
   }
   CheckFirstRow();
 }
@@ -84,12 +113,19 @@ void MergedCursor::NewCursor(Source& source, std::size_t rows) const {
   const ReadState& state = *source.state;
   source.empty_ranges = state.empty_ranges->CopyAhead(start(), order_.reverse, rows + 2);
   source.view = state.rows->UnpinnedView();
-  const store::RowView* view = source.view.get();
-  if (state.has_foreign_rows) view = &source.own_keys.emplace(*view, state.range, 0);
+  source.time = state.time;
+  NewCursor(source, *source.view, state.has_foreign_rows ? &state.range : nullptr, rows);
+}
+
+// `own` is null if no row is foreign.
+void MergedCursor::NewCursor(Source& source, const store::RowView& rows, const ShardRange* own,
+                             std::size_t page_rows) const {
+  const store::RowView* view = &rows;
+  if (own != nullptr) view = &source.own_keys.emplace(*view, *own, 0);
   if (!source.empty_ranges.empty()) view = &source.skipping.emplace(*view, source.empty_ranges);
   source.cursor = view->NewPrefixCursor({.prefix = bounds_.prefix,
                                          .mode = store::ReadMode::kNonBlocking,
-                                         .fill_cache = rows <= store::kShortScanRows,
+                                         .fill_cache = page_rows <= store::kShortScanRows,
                                          .reverse = order_.reverse,
                                          .until = bounds_.until});
 }
@@ -124,7 +160,7 @@ void MergedCursor::CheckFirstRow() {
   constexpr std::size_t kBytesPerStep = 128;  // which take about as long to read as a step does
   visited_bytes_ += kBytesPerStep + key().size() + row().value.size();
   const WallMs expiry = row().expires_at_ms;
-  failed_ = expiry != 0 && !MayAnswer(*heap_.front()->state, {.expires_at_ms = expiry});
+  failed_ = expiry != 0 && !views_ && !MayAnswer(*heap_.front()->state, {.expires_at_ms = expiry});
 }
 
 void MergedCursor::Next() {
@@ -142,16 +178,16 @@ std::string_view MergedCursor::key() const { return heap_.front()->key; }
 const store::DataRow& MergedCursor::row() const { return heap_.front()->row; }
 
 bool MergedCursor::expired() const {
-  return store::HasExpired(row().expires_at_ms, heap_.front()->state->time.now);
+  return store::HasExpired(row().expires_at_ms, heap_.front()->time.now);
 }
 
 WallMs MergedCursor::WallExpiry() const {
-  return ToWallTime(row().expires_at_ms, heap_.front()->state->time.clock_offset_ms);
+  return ToWallTime(row().expires_at_ms, heap_.front()->time.clock_offset_ms);
 }
 
 // Writes beyond the current row cannot change what was read, so they do not count.
 bool MergedCursor::Finish() {
-  if (failed_) return false;
+  if (failed_ || views_) return !failed_;
   txn::ScanRange covered = keys_;
   if (Valid() && order_.reverse) covered.start = key();
   if (Valid() && !order_.reverse) covered.end = std::string(key()) + '\0';

@@ -12,6 +12,7 @@
 #include "kv/state/kv_reads.h"
 #include "kv/state/kv_rows.h"
 #include "server/node/local_reads/local_shards.h"
+#include "server/node/local_reads/pinned_view.h"
 
 namespace decree::node {
 
@@ -22,6 +23,9 @@ class MergedCursor {
  public:
   // Starts at the first row. `now` must not be earlier than the client's call.
   MergedCursor(const LocalShards& shards, const KeyRange& range, Instant now);
+  // The same for the views of a snapshot, which may be null.
+  MergedCursor(std::shared_ptr<const PinnedViews> views, const ReadSnapshotId& snapshot,
+               const KeyRange& range);
   ~MergedCursor();
 
   bool Valid() const { return !failed_ && !heap_.empty(); }
@@ -42,6 +46,8 @@ class MergedCursor {
   bool FindSources(const LocalShards& shards, const KeyRange& range);
   bool Open(Source& source, std::size_t rows) const;
   void NewCursor(Source& source, std::size_t rows) const;
+  void NewCursor(Source& source, const store::RowView& rows, const ShardRange* own,
+                 std::size_t page_rows) const;
   const std::string& start() const { return order_.reverse ? bounds_.until : bounds_.from; }
   bool MayAnswer(const ReadState& state, const ReadFootprint& read) const;
   void Push(Source& source);
@@ -52,6 +58,7 @@ class MergedCursor {
   const ScanOrder order_;
   const Consistency consistency_;
   const Instant now_;
+  const std::shared_ptr<const PinnedViews> views_;  // of a snapshot
   std::vector<std::unique_ptr<Source>> sources_;
   std::vector<Source*> heap_;  // of those that are at a row
   std::size_t visited_bytes_ = 0;

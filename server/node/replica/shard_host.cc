@@ -67,7 +67,8 @@ ShardHost::ShardHost(HostEnv& env, ReplicaDriver& driver, store::Disk& disk, Rep
       watches_(context_, *this, kv_, leadership_, writes_, reads_),
       sweeper_(context_, *this, *replica_, *engine_, *machine_, writes_),
       split_compactor_(context_, *this, *replica_, *engine_, kv_),
-      recounter_(context_, *this, *replica_, *engine_, *machine_, writes_, split_compactor_) {
+      recounter_(context_, *this, *replica_, *engine_, *machine_, writes_, split_compactor_),
+      pinner_(context_, *this, *replica_, *engine_, kv_, writes_, reads_, split_compactor_) {
   if (!kv_) return;
   kv_->DeferSummaryRows();
   if (env.head_budget()) kv_->UseHeadBudget(env.head_budget());
@@ -215,6 +216,7 @@ void ShardHost::Drive() {
     if (writes_.HasWaiting()) Mark();
   }
   if (!closed() && publisher_.UpdateDemand(applied_writes_, damage_.damaged())) CarryOutAll();
+  pinner_.RunIfReady();
   lease_gate_.TimeVotes();
   if (!closed()) ScheduleDeadlines(requests.tick);
   publisher_.Publish();  // the driver sends this pass's messages only afterwards
@@ -383,6 +385,7 @@ void ShardHost::OnLeadershipChange() {
     const bool writes_wait = writes_.OnNotLeader();
     watches_.FailAll(Refusal());
     locks_.FailAll(Refusal());
+    pinner_.Resume();
     recovery_.OnNotLeader();
     if (!writes_wait) writes_.AbandonPause();
   }
@@ -535,6 +538,7 @@ void ShardHost::Close() {
   locks_.FailAll(answer);
   watches_.FailAll(answer);
   reads_.Close(answer);
+  pinner_.Refuse(answer);
   executor_.Close(answer);
   answer.code = Errc::kOutcomeUnknown;
   writes_.FailProposed(answer);

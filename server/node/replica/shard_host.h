@@ -26,6 +26,7 @@
 #include "server/node/replica/read/read_executor.h"
 #include "server/node/replica/read/read_publisher.h"
 #include "server/node/replica/read/read_queue.h"
+#include "server/node/replica/read/view_pinner.h"
 #include "server/node/replica/read/watch_service.h"
 #include "server/node/replica/replica_driver.h"
 #include "server/node/replica/storage/applier.h"
@@ -88,7 +89,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   // Fails all pending requests. Nothing is sent or persisted afterwards.
   void Close();
   // Other threads still read the rows of this closed host, so it must not be destroyed yet.
-  bool HasReaders() const { return publisher_.HasReaders(); }
+  bool HasReaders() const { return publisher_.HasReaders() || pinner_.HasViews(); }
 
   // ---- for the ReplicaDriver ----
   void Drive();
@@ -131,6 +132,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   void Watch(WatchRequest&& request, RpcReply&& reply) {
     watches_.Watch(std::move(request), std::move(reply));
   }
+  ViewPinner& pinner() { return pinner_; }
   WatchService& watches() { return watches_; }
   void Change(ChangeMembers&& change, RpcReply&& reply) {
     membership_.Start(std::move(change), std::move(reply));
@@ -161,7 +163,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   store::Disk& disk() const { return *disk_; }
   DiskHealth& disk_health() const { return context_.disk_health(); }
   DamageDetector& damage() { return damage_; }
-  const store::Engine& engine() const { return *engine_; }
+  const store::PendingRows& engine() const { return *engine_; }
   const consensus::Replica& replica() const { return *replica_; }
   const store::MachineFacts& facts() const { return machine_->facts(); }
   store::StateMachine& machine() { return *machine_; }
@@ -274,6 +276,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   Sweeper sweeper_;
   SplitCompactor split_compactor_;
   Recounter recounter_;
+  ViewPinner pinner_;
 };
 
 }  // namespace decree::node

@@ -22,8 +22,9 @@ constexpr std::size_t kCountedBytesPerRequest = std::size_t{32} << 20;
 // Lives on the worker of the first shard; only ScanOnWorker runs elsewhere.
 class NodeScan : public std::enable_shared_from_this<NodeScan> {
  public:
-  NodeScan(NodeShared& node, ScanShardsRequest request, RpcReply reply)
+  NodeScan(NodeShared& node, ScanShardsRequest request, std::uint64_t snapshot, RpcReply reply)
       : node_(node),
+        snapshot_(snapshot),
         home_(node.WorkerOf(request.shards.front().shard)),
         request_(std::move(request)),
         merge_(request_),
@@ -71,19 +72,25 @@ class NodeScan : public std::enable_shared_from_this<NodeScan> {
     Worker& worker = node_.WorkerOf(position.shard);
     if (&worker == &home_) {
       scan.cut = {self, &merge_.end()};
-      return ScanOnWorker(worker, shard, std::move(scan), std::move(done));
+      return ScanOnWorker(worker, shard, snapshot_, std::move(scan), std::move(done));
     }
     scan.cut = std::make_shared<const std::string>(merge_.end());
     RpcReply post = [home = &home_.executor(), done = std::move(done)](RpcResponse response) {
       home->Post([done, response = std::move(response)] { done(response); });
     };
-    worker.executor().Post(
-        [&worker, shard, scan = std::move(scan), post = std::move(post)]() mutable {
-          ScanOnWorker(worker, shard, std::move(scan), std::move(post));
-        });
+    worker.executor().Post([&worker, shard, snapshot = snapshot_, scan = std::move(scan),
+                            post = std::move(post)]() mutable {
+      ScanOnWorker(worker, shard, snapshot, std::move(scan), std::move(post));
+    });
   }
 
-  static void ScanOnWorker(Worker& worker, ShardAtDepth shard, ShardScan&& scan, RpcReply&& reply) {
+  static void ScanOnWorker(Worker& worker, ShardAtDepth shard, std::uint64_t snapshot,
+                           ShardScan&& scan, RpcReply&& reply) {
+    if (snapshot != 0) {
+      auto view = worker.views().Find(snapshot, shard.id, reply);
+      if (view) worker.views().Execute(std::move(view), scan, std::move(reply));
+      return;
+    }
     if (const auto host = worker.FindShard(shard.id)) {
       if (auto refusal = CheckDepth(*host, shard.depth)) return reply(*std::move(refusal));
       return host->Scan(std::move(scan), std::move(reply));
@@ -121,6 +128,7 @@ class NodeScan : public std::enable_shared_from_this<NodeScan> {
   }
 
   NodeShared& node_;
+  const std::uint64_t snapshot_;  // 0: the present rows
   Worker& home_;
   const ScanShardsRequest request_;
   ScanMerge merge_;
@@ -142,7 +150,11 @@ Result<ScanShardsRequest> ParseScanShards(const RpcRequest& request) {
 
 void ScanShards(NodeShared& node, const RpcRequest& request, RpcReply reply) {
   Result<ScanShardsRequest> scan = ParseScanShards(request);
-  if (scan) return std::make_shared<NodeScan>(node, *std::move(scan), std::move(reply))->Start();
+  if (scan) {
+    return std::make_shared<NodeScan>(node, *std::move(scan), request.view->snapshot,
+                                      std::move(reply))
+        ->Start();
+  }
   RpcResponse refusal;
   refusal.code = scan.error().code();
   refusal.detail = scan.error().detail();

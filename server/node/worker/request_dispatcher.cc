@@ -55,6 +55,7 @@ void RequestDispatcher::Dispatch(NodeId from, RpcRequest request, RpcReply reply
 }
 
 void RequestDispatcher::Serve(RpcRequest&& request, RpcReply&& reply, Instant arrived) {
+  if (request.reads_view()) return ServeFromView(request, std::move(reply), arrived);
   const bool names_range = TraitsOf(request.method).executor == MethodTraits::Executor::kRange;
   const auto host = names_range ? worker_.FindShard(request.shard) : nullptr;
   if (const auto refusal = host ? CheckDepth(*host, *request.depth) : std::nullopt) {
@@ -77,6 +78,46 @@ void RequestDispatcher::Serve(RpcRequest&& request, RpcReply&& reply, Instant ar
       Handle<kMethod>(request, std::move(reply));
     }
   });
+}
+
+void RequestDispatcher::ServeFromView(const RpcRequest& request, RpcReply&& reply,
+                                      Instant arrived) {
+  // A client whose map lacks the holder has sent it to any node.
+  if (request.view->holder != worker_.node()) {
+    return reply({.code = Errc::kStaleMap,
+                  .detail = "it is not a node of this cluster",
+                  .map_version = worker_.map_version()});
+  }
+  if (metrics_.CountRequest(request.method, arrived)) metrics_.TimeRead(arrived, reply);
+  switch (request.method) {
+    case Method::kRead:
+      return ReadView<Method::kRead>(request, std::move(reply));
+    case Method::kReadMany:
+      return ReadView<Method::kReadMany>(request, std::move(reply));
+    case Method::kScanShards:
+      return ScanShards(node_, request, std::move(reply));
+    case Method::kReleaseReadSnapshot:
+      return Handle<Method::kReleaseReadSnapshot>(request, std::move(reply));
+    case Method::kBackupOpen: {
+      const auto host = worker_.FindShard(request.shard);
+      auto cut = node_.read_snapshots.TakeCut(request.view->snapshot, request.shard);
+      if (!host || !cut) return reply(Reject(Errc::kNotFound, "the cut is gone"));
+      return services_.backups.LendCut(*host, std::move(cut), worker_, reply);
+    }
+    default:
+      return reply(Reject(Errc::kInvalidArgument, "a snapshot can only be read"));
+  }
+}
+
+template <Method kMethod>
+void RequestDispatcher::ReadView(const RpcRequest& request, RpcReply&& reply) {
+  const auto body = DecodeRequest<kMethod>(request);
+  if (!body) return reply(Reject(Errc::kInvalidArgument, "malformed request body"));
+  auto view = worker_.views().Find(request.view->snapshot, request.shard, reply);
+  if (!view) return;
+  const Status check =
+      CheckRequest(*body, request.shard, worker_.router().map().get(), view->range.depth);
+  if (Passes(check, reply)) worker_.views().Execute(std::move(view), *body, std::move(reply));
 }
 
 std::optional<OperationResult> RequestDispatcher::TryRead(const std::string& key) {
@@ -168,6 +209,12 @@ void RequestDispatcher::Handle(const RpcRequest& request, RpcReply&& reply) {
     HandleCompact(*body, reply);
   } else if constexpr (kMethod == Method::kSubscribe) {
     services_.subscriptions.Handle(*body, std::move(reply));
+  } else if constexpr (kMethod == Method::kReadSnapshotStep) {
+    if (request.shard != ShardId()) return reply(Reject(Errc::kInvalidArgument));
+    worker_.snapshot_steps().Handle(*body, std::move(reply));
+  } else if constexpr (kMethod == Method::kReleaseReadSnapshot) {
+    node_.read_snapshots.Release(body->number, body->prefix);
+    reply(RpcResponse{});
   } else if constexpr (kMethod == Method::kSnapshotRead) {
     services_.snapshots.Read(*body, worker_, std::move(reply));
   } else if constexpr (kMethod == Method::kBackupRead) {
@@ -207,6 +254,9 @@ void RequestDispatcher::HandleAtReplica(ShardHost& host, const RpcRequest& reque
     // A released client passes on a cursor that it got over HTTP as it is.
     if (body.from == WatchFrom::kTime) body.position = TimeOfCursor(body.position, node_.cluster());
     host.Watch(std::move(body), std::move(reply));
+  } else if constexpr (kMethod == Method::kTakeReadSnapshot) {
+    if (request.shard == kPlacementShard) return reply(Reject(Errc::kInvalidArgument));
+    worker_.read_snapshots().Take(host, std::move(body), TimeoutOf(request), std::move(reply));
   } else if constexpr (kMethod == Method::kBackupOpen) {
     if (request.shard == kPlacementShard) return reply(Reject(Errc::kInvalidArgument));
     services_.backups.Lend(host, body, worker_, std::move(reply));

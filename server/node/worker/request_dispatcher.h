@@ -38,6 +38,9 @@ class RequestDispatcher {
 
  private:
   void Serve(RpcRequest&& request, RpcReply&& reply, Instant arrived);
+  void ServeFromView(const RpcRequest& request, RpcReply&& reply, Instant arrived);
+  template <Method kMethod>
+  void ReadView(const RpcRequest& request, RpcReply&& reply);
   std::shared_ptr<ShardHost> HostFor(ShardId shard, const RpcReply& reply);
   void HandleWrite(RpcRequest&& request, WriteReply&& reply);
   void ReportOtherClients(RpcReply& reply);

@@ -222,14 +222,8 @@ void SnapshotServer::Lend(ShardHost& host, const BackupOpen& open, HostEnv& env,
     return reply(
         Refuse(Error(Errc::kBusy, "too many backups and moves on this node; retry later")));
   }
-  // A client does not notice that a node has started anew: the numbers of its former life mean
-  // nothing now.
-  if (last_id_ == 0) last_id_ = executor.RandomWord() >> 8;
-  if (cuts) {
-    const std::uint64_t id =
-        Hold({host.key(), &host.disk(), nullptr, {}, true, host.TakeCut(cut_memory_)}, executor);
-    return reply(Lent(id, nullptr, env.node()));
-  }
+  if (cuts) return LendCut(host, host.TakeCut(cut_memory_), env, reply);
+  SeedIds(executor);
   ++lending_;
   host.OpenSnapshot(ReplicaId{},
                     [this, &env, key = host.key(), disk = &host.disk(), fenced = host.fenced(),
@@ -239,6 +233,20 @@ void SnapshotServer::Lend(ShardHost& host, const BackupOpen& open, HostEnv& env,
                       const auto id = Hold({key, disk, *files, {}, fenced}, env.executor());
                       reply(Lent(id, files->get(), env.node()));
                     });
+}
+
+void SnapshotServer::LendCut(ShardHost& host, std::shared_ptr<store::RowCut> cut, HostEnv& env,
+                             const RpcReply& reply) {
+  SeedIds(env.executor());
+  const std::uint64_t id =
+      Hold({host.key(), &host.disk(), nullptr, {}, true, std::move(cut)}, env.executor());
+  reply(Lent(id, nullptr, env.node()));
+}
+
+// A client does not notice that a node has started anew: the numbers of its former life mean
+// nothing now.
+void SnapshotServer::SeedIds(Executor& executor) {
+  if (last_id_ == 0) last_id_ = executor.RandomWord() >> 8;
 }
 
 // Not throttled, because a cut takes more memory the longer it waits.

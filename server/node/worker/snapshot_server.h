@@ -31,6 +31,10 @@ class SnapshotServer {
   // Freezes the rows of this very replica, a few at a time, and keeps no log. kBusy: ask again.
   // A backup that has fenced the shards holds all of them at once.
   void Lend(ShardHost& host, const BackupOpen& open, HostEnv& env, RpcReply reply);
+  // Lends the cut that a read snapshot has taken, as Lend does with kNewCut.
+  void LendCut(ShardHost& host, std::shared_ptr<store::RowCut> cut, HostEnv& env,
+               const RpcReply& reply);
+  const store::CutMemory& cut_memory() const { return cut_memory_; }
   // As Read, in the lane and the chunks of a usual move. Without a file name it only keeps the
   // snapshot from being dropped.
   void ReadLent(const BackupRead& read, HostEnv& env, RpcReply reply);
@@ -52,6 +56,7 @@ class SnapshotServer {
                 RpcReply reply);
   std::uint64_t Hold(OpenSnapshot snapshot, Executor& executor);
   void Keep(OpenSnapshot snapshot, SnapshotInfo info, HostEnv& env, const RpcReply& reply);
+  void SeedIds(Executor& executor);
   void WatchIdle(Executor& executor);
   void ReadNow(const SnapshotRead& read, Executor& executor, RpcReply reply);
 

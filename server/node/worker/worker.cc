@@ -17,6 +17,7 @@ namespace {
 // those that are already open, which share the disk's threads.
 constexpr std::size_t kConcurrentLoads = 2;
 constexpr Duration kReaderPollInterval = 2ms;
+constexpr Duration kViewPollInterval = 50ms;  // a view may last for hours
 
 // It copies what it needs of the config, because a disk's jobs can outlive the node.
 MachineFactory FactoryOf(ShardId shard, const NodeConfig& config) {
@@ -44,8 +45,11 @@ class Worker::NodeCourier : public Courier {
       return worker_->CallHere(std::move(request), std::move(reply));
     }
     ++worker_->times().forwarded;
+    // A client names the holder of a view, and made-up nodes must not get records as peers.
+    const auto map = request.reads_view() ? worker_->router().map() : nullptr;
+    const bool unknown = map && map->Address(to) == nullptr;
     // The request has been authorized here, and carries its own session and timeout.
-    if (const NodeId relay = worker_->RelayFor(to))
+    if (const NodeId relay = unknown ? NodeId() : worker_->RelayFor(to))
       request = RelayedTo(std::exchange(to, relay), std::move(request));
     worker_->Call(to, Channel::kControl, std::move(request), std::move(reply));
   }
@@ -59,6 +63,8 @@ class Worker::NodeCourier : public Courier {
   void OnRead(ShardId shard) override {
     if (const LocalShard* local = worker_->local_shard(shard)) local->Count(ReadPath::kWorker);
   }
+
+  NodeId self() const override { return worker_->node(); }
 
   Duration DistanceOf(NodeId node) override {
     if (const NodeId relay = worker_->RelayFor(node))
@@ -155,7 +161,25 @@ void Worker::CloseReplica(ReplicaKey key) {
   CloseHost(key);
 }
 
+bool Worker::RetireReplica(ReplicaKey key) {
+  repairs_.Cancel(key);
+  TakeOutHost(key);
+  return std::ranges::any_of(still_read_, [key](const std::shared_ptr<ShardHost>& host) {
+    return host->key() == key && host->pinner().HasViews();
+  });
+}
+
+// Its rows are about to be replaced, or its disk is out of service.
 void Worker::CloseHost(ReplicaKey key) {
+  if (const auto found = hosts_.find(key); found != hosts_.end()) EndViewsOf(*found->second);
+  TakeOutHost(key);
+}
+
+void Worker::EndViewsOf(ShardHost& host) {
+  if (host.pinner().HasViews()) node_->read_snapshots.EndViewsOf(host.engine());
+}
+
+void Worker::TakeOutHost(ReplicaKey key) {
   const auto found = hosts_.find(key);
   if (found == hosts_.end()) return;
   snapshots_.DropReplica(key);
@@ -171,7 +195,11 @@ void Worker::CloseHost(ReplicaKey key) {
 void Worker::DestroyUnreadHosts() {
   std::erase_if(still_read_, [](const auto& host) { return !host->HasReaders(); });
   if (still_read_.empty()) return;
-  still_read_timer_.Set(executor(), executor().Now() + kReaderPollInterval,
+  const bool viewed = std::ranges::all_of(still_read_, [](const std::shared_ptr<ShardHost>& host) {
+    return host->pinner().HasViews();
+  });
+  still_read_timer_.Set(executor(),
+                        executor().Now() + (viewed ? kViewPollInterval : kReaderPollInterval),
                         [this] { DestroyUnreadHosts(); });
 }
 
@@ -180,6 +208,9 @@ void Worker::CloseAll() {
   repairs_.CancelAll();
   coordinators_.Close();
   subscriptions_.Close();
+  read_snapshots_.Close();
+  snapshot_steps_.Close();
+  node_->read_snapshots.Clear();
   admission_.RefuseWaiting();
   snapshots_.Clear();
   backups_.Clear();
@@ -193,6 +224,9 @@ void Worker::CloseDisk(const store::Disk& disk) {
   closed_disks_.insert(&disk);
   repairs_.CancelAll(&disk);
   backups_.DropDisk(disk);
+  for (const std::shared_ptr<ShardHost>& retired : still_read_) {
+    if (&retired->disk() == &disk) EndViewsOf(*retired);
+  }
   std::vector<ReplicaKey> gone;
   for (const auto& [key, host] : hosts_) {
     if (&host->disk() == &disk) gone.push_back(key);
@@ -238,6 +272,8 @@ void Worker::Call(NodeId to, Channel channel, RpcRequest request, RpcReply reply
   const auto timeout = milliseconds(request.timeout_ms);
   CallHere(std::move(request), TimedReply(executor(), timeout, std::move(reply)));
 }
+
+Courier& Worker::courier() { return *courier_; }
 
 NodeId Worker::RelayFor(NodeId node) {
   return DECREE_BUG(CUT_LINK_NOT_BYPASSED) ? NodeId() : peer(node).link().relay.load();

@@ -13,11 +13,14 @@
 
 #include "kv/routing/router.h"
 #include "server/node/common/concurrency_limit.h"
+#include "server/node/worker/read_snapshot_coordinator.h"
+#include "server/node/worker/read_snapshot_participant.h"
 #include "server/node/worker/repair_service.h"
 #include "server/node/replica/context/host_env.h"
 #include "server/node/replica/shard_host.h"
 #include "server/node/worker/message_router.h"
 #include "server/node/worker/request_dispatcher.h"
+#include "server/node/worker/view_reader.h"
 
 namespace decree::node {
 
@@ -40,6 +43,8 @@ class Worker final : public HostEnv, private HostOwner {
                    std::shared_ptr<SpacePromise> room, std::shared_ptr<store::Staging> received,
                    std::function<void(Status)> done);
   void CloseReplica(ReplicaKey key);
+  // The same for a replica that is being removed. Its views go on. True if it has any.
+  bool RetireReplica(ReplicaKey key);
   void CloseHost(ReplicaKey key);  // the same, but a repair of the replica goes on
   void CloseAll();  // for good: nothing is opened or sent any more
   void CloseDisk(const store::Disk& disk);
@@ -51,6 +56,11 @@ class Worker final : public HostEnv, private HostOwner {
   bool closed() const { return closed_; }
   void NoteChanged(ShardHost& host) { driver_.NoteChanged(host); }  // for TakeChanged
   Router& router() { return *router_; }
+  Courier& courier();  // reaches a node also around a cut link
+  SnapshotServer& backups() { return backups_; }
+  ReadSnapshotCoordinator& read_snapshots() { return read_snapshots_; }
+  ReadSnapshotParticipant& snapshot_steps() { return snapshot_steps_; }
+  ViewReader& views() { return views_; }
   const RepairService& repairs() const { return repairs_; }
   NodeId RelayFor(NodeId node);  // 0: call it directly
   SpaceGate& space_gate() { return admission_.space_gate(); }
@@ -78,6 +88,8 @@ class Worker final : public HostEnv, private HostOwner {
                       Result<ShardHost::Stored> stored);
   Status OpenHost(store::Disk& disk, ReplicaKey key, const std::shared_ptr<SpacePromise>& room,
                   Result<ShardHost::Stored> stored);
+  void TakeOutHost(ReplicaKey key);
+  void EndViewsOf(ShardHost& host);
   void DestroyUnreadHosts();
   void CallHere(RpcRequest request, RpcReply reply);
 
@@ -96,6 +108,9 @@ class Worker final : public HostEnv, private HostOwner {
   SnapshotServer snapshots_;
   SnapshotServer backups_;  // apart: clients name what is open by numbers, and may guess
   SubscriptionService subscriptions_;
+  ReadSnapshotCoordinator read_snapshots_{*node_, *this};
+  ReadSnapshotParticipant snapshot_steps_{*node_, *this};
+  ViewReader views_{*node_, *this};
   MessageRouter messages_;
   RequestDispatcher requests_;
   RepairService repairs_{*this, *listener_};

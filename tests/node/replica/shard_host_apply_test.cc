@@ -105,7 +105,7 @@ TEST_F(FollowerApplyTest, TheNextExpiryIsFoundInTheBackground) {
 
 TEST_F(FollowerApplyTest, ADamagedExpiryRowFailsTheReplicaBeforeItIsDue) {
   HostNode& node = cluster.NodeOf(*follower);
-  ASSERT_TRUE(const_cast<store::Engine&>(follower->engine()).Write({{"e\x7f", "damaged"}}));
+  ASSERT_TRUE(const_cast<store::PendingRows&>(follower->engine()).Write({{"e\x7f", "damaged"}}));
   Verdict(cluster.Write({CommandKind::kPut, {}, "k", "v", {}, 100}));
   ASSERT_TRUE(cluster.executor().RunUntil([&] { return node.failure.has_value(); }, 5s));
   EXPECT_EQ(*node.failure, Errc::kCorruption);

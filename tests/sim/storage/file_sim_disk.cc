@@ -111,6 +111,7 @@ class WatchedView : public store::RowView {
   Result<std::optional<std::string>> Get(std::string_view key) const override {
     return view_->Get(key);
   }
+  store::StoredRow TryGet(std::string_view key) const override { return view_->TryGet(key); }
   std::unique_ptr<store::RowCursor> NewCursor() const override {
     return std::make_unique<WatchedCursor>(view_->NewCursor());
   }

@@ -8,6 +8,7 @@
 #include "kv/state/kv_rows.h"
 #include "kv/state/state_machine.h"
 #include "tests/sim/workload/operator.h"
+#include "tests/sim/workload/snapshot_reads.h"
 
 namespace decree::sim {
 namespace {
@@ -130,6 +131,16 @@ void BankLoad::ReadAll() {
     }
     judge_.SawAll("a read-only batch", balances);
   });
+}
+
+void BankLoad::StartAudit() {
+  SnapshotReads::Start(client_, std::string(kAccountPrefix), accounts_,
+                       [this](const SnapshotReads::Rows& rows, std::uint64_t /*taken*/) {
+                         Amounts balances;
+                         for (const auto& [key, row] : rows) balances[key] = BalanceOf(row.value);
+                         ++audits_judged_;
+                         judge_.SawAll("a snapshot", balances);
+                       });
 }
 
 void BankLoad::JudgeFinal(const std::vector<std::string>& values) {

@@ -20,6 +20,7 @@ class BankLoad {
 
   void StartAny();
   void StartBackup();  // unless one is running
+  void StartAudit();   // through a read snapshot
   // Takes the values of all accounts after the load has ended.
   void JudgeFinal(const std::vector<std::string>& values);
 
@@ -28,6 +29,7 @@ class BankLoad {
   std::uint64_t split_copies_judged() const { return split_copies_judged_; }
   std::uint64_t backups_judged() const { return backups_judged_; }
   std::uint64_t copies_judged() const { return copies_judged_; }
+  std::uint64_t audits_judged() const { return audits_judged_; }
 
  private:
   using Results = std::vector<OperationResult>;  // by shard
@@ -66,6 +68,7 @@ class BankLoad {
   std::vector<std::string> accounts_;
   bool backing_up_ = false;
   std::uint64_t backups_judged_ = 0;
+  std::uint64_t audits_judged_ = 0;
   std::uint64_t copies_judged_ = 0;  // backups of files
   std::uint64_t split_copies_judged_ = 0;
 };

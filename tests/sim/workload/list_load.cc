@@ -4,6 +4,8 @@
 #include <sstream>
 #include <utility>
 
+#include "tests/sim/workload/snapshot_reads.h"
+
 namespace decree::sim {
 namespace {
 
@@ -57,6 +59,15 @@ void ListLoad::StartAny() {
   Read(keys, [this, appends](const Rows& rows) {
     if (appends) Append(rows);
   });
+}
+
+// However late it is read, it counts as a transaction that ended when it was taken.
+void ListLoad::StartSnapshot() {
+  SnapshotReads::Start(client_, "list", active_,
+                       [this, index = Begin("snapshot")](const Rows& rows, std::uint64_t taken) {
+                         Commit(index, rows);
+                         history_[index].answered = taken;
+                       });
 }
 
 std::size_t ListLoad::Begin(const char* kind) {

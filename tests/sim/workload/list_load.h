@@ -19,6 +19,7 @@ class ListLoad {
   ListLoad(TransactionClient& client, std::size_t lists);
 
   void StartAny();
+  void StartSnapshot();
   // Takes the values of all keys after the load has ended, and checks the history.
   void JudgeFinal(const std::vector<std::string>& values);
 

@@ -69,7 +69,9 @@ void TransactionClient::After(Nanos delay, Task task) {
 
 void TransactionClient::Send(Operation operation, const Done& done) {
   operation.timeout = timeout_;
-  if (operation.kind == OperationKind::kShardCall) return SendOnce(operation, done);
+  if (operation.kind == OperationKind::kShardCall || operation.take || operation.snapshot) {
+    return SendOnce(operation, done);
+  }
   const bool batch = operation.kind == OperationKind::kBatch;
   CoreChecker& checker = cluster_.network().core_checker();
   checker.Called(operation);

@@ -56,6 +56,10 @@ void TransactionLoad::StartGroup() {
     }
   }
   const bool bank = backup || random.Chance(0.5);
+  if (client_.cluster().options().format_level >= kFormatLevel6 && random.Chance(0.25)) {
+    client_.After(client_.world().Between(0, 8 * kMillis),
+                  [this, bank] { bank ? bank_.StartAudit() : lists_.StartSnapshot(); });
+  }
   const Nanos within = backup ? 200 * kMillis : 8 * kMillis;
   for (std::uint64_t left = random.Between(1, kLargestGroup); left > 0; --left) {
     client_.After(client_.world().Between(0, within),
@@ -119,6 +123,7 @@ void TransactionLoad::Finish() {
 std::map<std::string, std::uint64_t> TransactionLoad::Compared() const {
   return {{"totals of accounts", bank_.totals_judged()},
           {"totals of backups", bank_.backups_judged()},
+          {"totals of snapshots", bank_.audits_judged()},
           {"totals of backup files", bank_.copies_judged()},
           {"totals of backup files after splits", bank_.split_copies_judged()},
           {"range transactions", phantoms_.judged()},

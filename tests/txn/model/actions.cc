@@ -81,6 +81,9 @@ void Model::ListShardActions(const State& state, std::vector<Action>& actions) c
       if (allowed) actions.push_back(ActionOf(kSplit, kParent));
       continue;
     }
+    if (snapshots_.MayStep(state.snapshot, number)) {
+      actions.push_back(ActionOf(kSnapshotStep, number));
+    }
     if ((is_home_[number] || shard.expires) && shard.now < Shards::kStartMs + scope_.ticks) {
       actions.push_back(ActionOf(kTick, number));
     }
@@ -128,6 +131,9 @@ std::string Model::Describe(const State& state, Action action) const {
   const Shard& shard = shards_[state.shards[action.subject]];
   const std::string who = "shard " + subject;
   if (action.kind == kTick) return who + ": time passes";
+  if (action.kind == kSnapshotStep) {
+    return who + (state.snapshot.pinned[action.subject] == 0 ? " pins its view" : " confirms");
+  }
   if (action.kind == kSplit) return who + " splits";
   if (action.kind == kQuery || action.kind == kDelayQuery) {
     return who + " queries " + model::Describe(shard.intents[action.item].id) +

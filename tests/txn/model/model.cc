@@ -71,6 +71,10 @@ bool Model::Apply(State& state, Action action) {
     Send(state, action.subject);
   } else if (action.kind == kPlainRequest) {
     if (!PlainRequest(state, action.subject)) return false;
+  } else if (action.kind == kSnapshotStep) {
+    const std::size_t shard = action.subject;
+    if (!snapshots_.Step(state.snapshot, state.history, shard, state.shards[shard])) return false;
+    Expect(state.history != 0, "no serial order explains the snapshot");
   } else if (action.kind < kDeliverLate) {
     if (!ApplyToCoordinator(state, action)) return false;
   } else if (action.kind < kQuery) {

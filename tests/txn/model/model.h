@@ -14,6 +14,7 @@
 #include "tests/txn/model/coordinators.h"
 #include "tests/txn/model/history.h"
 #include "tests/txn/model/shards.h"
+#include "tests/txn/model/snapshot_reader.h"
 
 namespace decree::txn::model {
 
@@ -37,6 +38,7 @@ struct State {
   // For each commit, a bit for every participant that the home knows to have resolved it.
   std::array<std::uint8_t, kAttemptIds> resolved{};
   std::uint32_t faults = 0;  // that are left
+  SnapshotState snapshot = {};
 };
 static_assert(std::has_unique_object_representations_v<State>, "states are compared as bytes");
 
@@ -63,6 +65,7 @@ struct Action {
     kForget,
     kTick,
     kSplit,
+    kSnapshotStep,
   };
   Kind kind = Kind::kSend;
   std::uint8_t subject = 0;
@@ -123,6 +126,7 @@ class Model {
   Shards shards_{scope_, messages_};
   Coordinators coordinators_{scope_, messages_};
   Histories histories_{messages_};
+  SnapshotReader snapshots_{scope_, messages_, shards_, histories_};
   const Id unavailable_ = messages_.AddAnswer(Error(Errc::kUnavailable));
   const Id unknown_ = messages_.AddAnswer(Error(Errc::kOutcomeUnknown));
 

@@ -181,6 +181,24 @@ std::vector<Scope> RangeScopes() {
   };
 }
 
+std::vector<Scope> SnapshotScopes() {
+  return {
+      {.name = "snapshot",
+       .about = "a read snapshot beside a transfer that may abort, and keys written in order",
+       .batches = {{{Add(kA, -1), Add(kC, 1)}}},
+       .plain = {{Set(kB, "1"), Set(kA, "2")}},
+       .faults = 1,
+       .snapshot = true},
+      {.name = "snapshot-expiry",
+       .about = "a read snapshot while a key expires under a shared lock (T9)",
+       .initial = {Set(kA, "1", 1)},
+       .batches = {{{Require(kA, ConditionKind::kPresent), Set(kC, "1")}}},
+       .plain = {{Read(kA), Set(kB, "2")}},
+       .ticks = 1,
+       .snapshot = true},
+  };
+}
+
 std::vector<Scope> LargeScopes() {
   using enum ConditionKind;
   return {
@@ -256,6 +274,7 @@ const std::vector<Scope>& Scopes() {
     for (Scope& scope : Level3Scopes()) all.push_back(std::move(scope));
     for (Scope& scope : SplitScopes()) all.push_back(std::move(scope));
     for (Scope& scope : RangeScopes()) all.push_back(std::move(scope));
+    for (Scope& scope : SnapshotScopes()) all.push_back(std::move(scope));
     for (Scope& scope : all) scope.small = true;
     for (Scope& scope : LargeScopes()) all.push_back(std::move(scope));
     return all;
@@ -282,6 +301,8 @@ const std::vector<PlantedCase>& PlantedCases() {
       {"RANGE_IGNORES_INTENTS", "range-prepared"},
       {"RANGE_KEY_EXPIRES", "range-expiry"},
       {"RANGE_SKIPS_THE_CHILD", "range-split"},
+      {"SNAPSHOT_IGNORES_VERSION", "snapshot"},
+      {"SNAPSHOT_CHECKS_LOCKS_AT_PIN", "snapshot"},
   };
   return cases;
 }

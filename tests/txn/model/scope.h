@@ -51,6 +51,9 @@ enum class Flaw : std::uint8_t {
   kHidesLastVersion,
   kSplitsWithIntents,
   kIgnoresDepth,
+  kSnapshotIgnoresVersion,
+  kSnapshotChecksLocksAtPin,
+  kSnapshotConfirmsEarly,
 };
 
 struct Scope {
@@ -64,6 +67,7 @@ struct Scope {
   unsigned faults = 0;
   unsigned ticks = 0;   // of each shard's clock
   bool splits = false;  // keys a and b begin in one shard, which may split between them at any step
+  bool snapshot = false;  // one more client takes a read snapshot of all shards, which do not split
   Flaw flaw = Flaw::kNone;
   bool small = false;  // the unit test searches it
 

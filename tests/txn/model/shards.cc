@@ -96,6 +96,7 @@ Shard Inspect(Shard shard) {
   const std::string& key = KeyOf(shard.key);
   const ShardState& state = open.machine().transactions();
   shard.now = open.facts().time_ms;
+  shard.stamp = store::StampOf(open.machine());
   for (const auto& [id, intent] : state.locks().intents()) {
     shard.intents.push_back(intent.attempt);
     for (std::size_t i = 0; i < intent.ops.size(); ++i) {

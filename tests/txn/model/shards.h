@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "kv/state/shard_stamp.h"
 #include "tests/support/mem_core.h"
 #include "tests/txn/model/messages.h"
 
@@ -26,6 +27,7 @@ struct Shard {
   bool expires = false;
   bool readable = false;  // a linearizable read would not wait
   std::string violation;
+  store::ShardStamp stamp = {};
 };
 
 class Shards {

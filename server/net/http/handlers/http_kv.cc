@@ -6,6 +6,7 @@
 #include "kv/routing/idempotency.h"
 #include "server/net/http/handlers/http_repeat_key.h"
 #include "server/net/http/handlers/http_session.h"
+#include "server/net/http/handlers/http_snapshot.h"
 
 namespace decree::net {
 namespace {
@@ -23,6 +24,10 @@ Status SetParameters(const Target& target, Operation* operation) {
       const auto timeout = ParseTimeout(value);
       if (!timeout) return timeout.error();
       operation->timeout = *timeout;
+    } else if (name == "snapshot" && read) {
+      auto snapshot = ParseSnapshot(value);
+      if (!snapshot) return snapshot.error();
+      operation->snapshot = *std::move(snapshot);
     } else if (name == "ttl" && value == "keep" && operation->kind == OperationKind::kPut) {
       operation->ttl_ms = kKeepTtlMs;
     } else if (name == "ttl" && operation->kind == OperationKind::kPut) {

@@ -7,6 +7,7 @@
 
 #include "server/net/http/handlers/http_json.h"
 #include "server/net/http/handlers/http_kv.h"
+#include "server/net/http/handlers/http_snapshot.h"
 
 namespace decree::net {
 namespace {
@@ -30,6 +31,13 @@ Status SetTimeout(const std::string& text, ScanQuery* query) {
   const auto timeout = ParseTimeout(text);
   if (!timeout) return timeout.error();
   query->timeout = *timeout;
+  return {};
+}
+
+Status SetSnapshot(const std::string& text, ScanQuery* query) {
+  auto snapshot = ParseSnapshot(text);
+  if (!snapshot) return snapshot.error();
+  query->snapshot = *std::move(snapshot);
   return {};
 }
 
@@ -74,6 +82,7 @@ Status SetParameter(const std::string& name, const std::string& value, ScanDraft
   if (name == "range_token") return SetFlag(name, value, &draft->query.with_token);
   if (name == "count") return SetFlag(name, value, &draft->count);
   if (name == "timeout") return SetTimeout(value, &draft->query);
+  if (name == "snapshot") return SetSnapshot(value, &draft->query);
   if (name != "limit") return UnsupportedParameter(name);
   draft->has_limit = draft->has_limit || !value.empty();
   return SetLimit(value, &range.limit);

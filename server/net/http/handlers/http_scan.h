@@ -1,6 +1,7 @@
 // /v1/kv, a range of keys: GET lists or counts them, and DELETE removes those with a prefix.
 #pragma once
 
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -19,6 +20,7 @@ struct ScanQuery {
   Duration timeout = 2s;
   OperationKind kind = OperationKind::kScanRange;  // or kCount, kDeleteRange
   bool with_token = false;
+  std::shared_ptr<const ReadSnapshotId> snapshot = nullptr;
 };
 Operation ToOperation(const ScanQuery& query);
 // kInvalidArgument or kTooLarge names the parameter that is wrong.

@@ -39,6 +39,8 @@ ShardRange ScannedRange(const store::KvMachine& kv) {
   return DECREE_BUG(SCAN_SHOWS_FOREIGN_KEYS) ? ShardRange() : kv.facts().split.range;
 }
 
+}  // namespace
+
 Result<std::string> ReadPart(const store::RowView& view, const ShardScan& scan,
                              std::string_view cut, ShardTime time, const ShardRange& range,
                              store::ReadMode mode) {
@@ -52,8 +54,6 @@ Result<std::string> ReadPart(const store::RowView& view, const ShardScan& scan,
   *scan.page = *std::move(page);
   return std::string();
 }
-
-}  // namespace
 
 std::optional<Result<ReadResult>> ReadExecutor::TryRead(const ReadRequest& request) {
   Result<ReadResult> result = kv_->Read(request, store::ReadMode::kNonBlocking);

@@ -34,6 +34,17 @@ struct ShardScan {
   std::shared_ptr<ShardPage> page;
 };
 
+// Fills in the scan's page, and returns an empty body. `cut` is a copy of the scan's.
+Result<std::string> ReadPart(const store::RowView& view, const ShardScan& scan,
+                             std::string_view cut, ShardTime time, const ShardRange& range,
+                             store::ReadMode mode);
+
+// A read that looks at the replica itself, such as the pin of a view.
+struct ReplicaRead {
+  std::optional<std::string> prefix;  // of the keys whose locks it waits for
+  std::function<void(RpcReply&&)> run;
+};
+
 class ReadExecutor {
  public:
   // `kv` is null in the placement group, where nothing may be executed.
@@ -50,6 +61,7 @@ class ReadExecutor {
   void Execute(const txn::ReadBatch& request, RpcReply&& reply);
   void Execute(const ScanRequest& request, RpcReply&& reply);
   void Execute(const ShardScan& scan, RpcReply&& reply);  // the response has no body
+  static void Execute(const ReplicaRead& read, RpcReply&& reply) { read.run(std::move(reply)); }
   // Answers the reads that are still in the background.
   void Close(const RpcResponse& answer);
   std::uint32_t UsagePercent() const;  // of the limit on reads in the background

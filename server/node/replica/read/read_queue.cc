@@ -41,6 +41,10 @@ txn::AccessSet ReadSetOf(const ShardScan& scan) {
   return {.ranges = {{std::string(bounds.prefix), std::string(bounds.start), *scan.end}}};
 }
 
+txn::AccessSet ReadSetOf(const ReplicaRead& read) {
+  return read.prefix ? txn::AccessSet{.ranges = {{*read.prefix, {}, {}}}} : txn::AccessSet();
+}
+
 }  // namespace
 
 template <class Run>
@@ -205,14 +209,23 @@ void ReadQueue::Scan(ShardScan&& scan, RpcReply&& reply) {
   Submit(consistency, std::move(scan), std::move(reply));
 }
 
-void ReadQueue::ReadSlot(RpcReply&& reply) {
+void ReadQueue::Read(ReplicaRead&& read, RpcReply&& reply) {
   if (context_.closed() || !kv_) return reply(context_.Refusal());
+  Submit(Consistency::kLinearizable, std::move(read), std::move(reply));
+}
+
+void ReadQueue::AfterBarrier(Query query, RpcReply&& reply) {
+  if (context_.closed() || !kv_) return reply(context_.Refusal());
+  Enqueue(UnlessSplit(std::move(query)), std::move(reply));
+}
+
+void ReadQueue::ReadSlot(RpcReply&& reply) {
   auto query = [this](RpcReply&& to) {
     RpcResponse response = context_.AnswerFrame();
     response.body = Encode(BackupSlot{kv_->facts().applied});
     to(std::move(response));
   };
-  Enqueue(UnlessSplit(std::move(query)), std::move(reply));
+  AfterBarrier(std::move(query), std::move(reply));
 }
 
 void ReadQueue::Enqueue(Query query, RpcReply&& reply) {

@@ -43,6 +43,10 @@ class ReadQueue {
   void ReadBatch(txn::ReadBatch&& request, RpcReply&& reply, Duration timeout);
   void Scan(ScanRequest&& request, RpcReply&& reply);
   void Scan(ShardScan&& scan, RpcReply&& reply);
+  void Read(ReplicaRead&& read, RpcReply&& reply);
+  // Runs `query` at the leader, once it has applied all that was chosen before the call. It waits
+  // for neither locks nor time.
+  void AfterBarrier(std::function<void(RpcReply&&)> query, RpcReply&& reply);
   void ReadSlot(RpcReply&& reply);
   // Nullopt: the read would have to wait, for a round, the time, a lock or the disk.
   std::optional<Result<ReadResult>> TryRead(const ReadRequest& request);

@@ -39,6 +39,9 @@ void SplitCompactor::NarrowFilter(const ShardRange& range,
   const Task again = [this, range, earlier_views] { NarrowFilter(range, earlier_views); };
   if (!earlier_views.expired() && !DECREE_BUG(FILTER_IGNORES_OLD_VIEWS)) {
     SOMETIMES(compaction_waits_for_an_earlier_view);
+    // A read snapshot can last for hours, and the recount and the next split must not wait for it.
+    retry_pause_ = std::max(retry_pause_, kPinPollInterval);
+    loop_.WakeAt(kOverdue);
     context_.env().executor().RunAt(context_.Now() + kPinPollInterval, context_.Guard(again));
     return;
   }

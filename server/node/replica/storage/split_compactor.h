@@ -23,7 +23,7 @@ class SplitCompactor {
   // A compaction filter also changes existing views. While the result is held, no row is dropped
   // that belongs to the shard now. It may be released on any thread.
   std::shared_ptr<const void> PinRows() const { return pin_; }
-  // Foreign rows are left, and no attempt to remove them has failed. The host ticks when this ends.
+  // Foreign rows are left, and their removal was never put off. The host ticks when this ends.
   bool is_progressing() const { return kv_->HasForeignRows() && retry_pause_ == Duration::zero(); }
 
  private:

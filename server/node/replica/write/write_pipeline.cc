@@ -60,6 +60,7 @@ WritePipeline::WritePipeline(const ReplicaContext& context, HostLoop& loop,
       depth_(machine.facts().split.range.depth) {
   if (!kv_) return;
   ranges_.emplace(context, *kv_, tombstones, [this](PendingWrite&& write) {
+    if (RefusesPrepare(write)) return;
     queue_.Push(std::move(write));
     loop_.Mark();
   });
@@ -72,6 +73,7 @@ void WritePipeline::Write(PendingWrite&& write) {
   if (write.reply.depth && *write.reply.depth < depth_) {
     return write.reply.Send(context_.SplitRefusal());
   }
+  if (RefusesPrepare(write)) return;
   if (write.command->kind != CommandKind::kMark) {  // idle shards are compared too
     context_.SampleKeys(++operations_, [&](const auto& visit) {
       VisitKeys(*write.command, [&](const KeyAccess& access) { visit(access.key); });
@@ -97,6 +99,25 @@ void WritePipeline::Write(PendingWrite&& write) {
   if (kv_) write.touched_bytes = TouchedBytes(*write.command, *kv_);
   queue_.Push(std::move(write));
   loop_.Mark();
+}
+
+void WritePipeline::SetHold(WriteHold hold) {
+  if (std::exchange(hold_, hold) == WriteHold::kAll) loop_.Mark();
+}
+
+// If a Prepare waited, its transaction would keep its intents in other shards, and those would
+// never become free. So it gets the answer that a fence gives, and its attempt aborts.
+bool WritePipeline::RefusesPrepare(const PendingWrite& write) const {
+  if (hold_ == WriteHold::kNone || !txn::PreparesAWrite(*write.command)) return false;
+  const Result<txn::Step> step = Decode<txn::Step>(write.command->value);
+  if (!step || kv_->transactions().locks().Find(std::get<txn::Prepare>(*step).attempt.id)) {
+    return false;
+  }
+  SOMETIMES(prepare_refused_for_a_snapshot);
+  RpcResponse response = context_.AnswerFrame();
+  response.body = Encode(FailedResult(Errc::kBusy, "a snapshot is being taken; retry later"));
+  write.reply.Send(std::move(response));
+  return true;
 }
 
 // After a cutover they wait for the whole campaign, because this replica usually wins it.
@@ -129,7 +150,7 @@ std::size_t WritePipeline::BatchLimit() const {
 }
 
 bool WritePipeline::ProposeBatch() {
-  if (!replica_.ReadyLeader() || !clock_.Start()) return false;
+  if (hold_ == WriteHold::kAll || !replica_.ReadyLeader() || !clock_.Start()) return false;
   const bool with_header = hints_ && (context_.env().format_level() >= kFormatLevel2 ||
                                       DECREE_BUG(HINTS_SENT_AT_LEVEL_1));
   const std::size_t limit = BatchLimit();

@@ -20,6 +20,9 @@
 
 namespace decree::node {
 
+// What a leader holds back while a read snapshot is taken.
+enum class WriteHold : std::uint8_t { kNone, kPrepares, kAll };
+
 class WritePipeline {
  public:
   WritePipeline(const ReplicaContext& context, HostLoop& loop, consensus::Replica& replica,
@@ -39,6 +42,11 @@ class WritePipeline {
   void SetLimit(std::uint64_t bytes_per_s) { throttle_.SetLimit(bytes_per_s, context_.Now()); }
   bool HasWaiting() const { return queue_.HasWaiting(); }
   std::uint64_t operations() const { return operations_; }
+
+  // ---- read snapshots ----
+  void SetHold(WriteHold hold);
+  WriteHold hold() const { return hold_; }
+  bool PreparesAWrite() const { return queue_.PreparesAWrite(); }
 
   // ---- replicated time ----
   LeaderClock& clock() { return clock_; }
@@ -65,6 +73,7 @@ class WritePipeline {
 
  private:
   bool WaitsForElection() const;
+  bool RefusesPrepare(const PendingWrite& write) const;
   std::size_t BatchLimit() const;
   std::optional<PayloadHeader> HeaderOf(std::size_t commands, WallMs time_ms, bool with_hints);
   bool HasMemoryForBatch();
@@ -91,6 +100,7 @@ class WritePipeline {
   std::optional<Instant> stalled_since_;  // the first write refused in this stall
   std::optional<Instant> waits_for_memory_since_;
   SwitchPause pause_;
+  WriteHold hold_ = WriteHold::kNone;
   std::uint64_t operations_ = 0;
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "kv/api/limits.h"
+#include "kv/api/transaction.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
 
@@ -19,6 +20,14 @@ std::size_t QueuedBytes(const PendingWrite& write) {
 void WriteQueue::Push(PendingWrite&& write) {
   waiting_bytes_ += QueuedBytes(write);
   waiting_.push_back(std::move(write));
+}
+
+bool WriteQueue::PreparesAWrite() const {
+  const auto prepares = [](const PendingWrite& write) {
+    return txn::PreparesAWrite(*write.command);
+  };
+  return std::ranges::any_of(open_, &Open::prepares_a_write) ||
+         std::ranges::any_of(waiting_, prepares);
 }
 
 PendingWrite WriteQueue::Take(std::size_t index) {
@@ -45,6 +54,7 @@ void WriteQueue::Opened(std::size_t commands, Slot slot, Blob payload, Instant n
   open_.back().replies.reserve(commands);
   for (; commands > 0; --commands) {
     waiting_bytes_ -= QueuedBytes(waiting_.front());
+    open_.back().prepares_a_write |= txn::PreparesAWrite(*waiting_.front().command);
     open_.back().replies.push_back(std::move(waiting_.front().reply));
     waiting_.pop_front();
   }

@@ -28,6 +28,7 @@ class WriteQueue {
   std::size_t waiting() const { return waiting_.size(); }
   const EncodedCommand& At(std::size_t index) const { return waiting_[index].command; }
   const PendingWrite& WriteAt(std::size_t index) const { return waiting_[index]; }
+  bool PreparesAWrite() const;  // any command that waits or is proposed
   PendingWrite Take(std::size_t index);
   std::size_t NextBatchBytes() const { return std::min(waiting_bytes_, kMaxBatchBytes); }  // about
 
@@ -59,6 +60,7 @@ class WriteQueue {
     Blob payload;
     std::vector<WriteReply> replies;
     Instant proposed;
+    bool prepares_a_write = false;
   };
   std::deque<PendingWrite> waiting_;
   std::size_t waiting_bytes_ = 0;

@@ -1,0 +1,47 @@
+// Carries out the steps of read snapshots at this node's replicas, limits the pauses that they ask
+// for, and ends or renews the snapshots that the node holds. Only that of shard 0's worker is used.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+
+#include "kv/base/scope.h"
+#include "server/node/worker/read_snapshot_steps.h"
+
+namespace decree::node {
+
+struct NodeShared;
+class Worker;
+
+class ReadSnapshotParticipant {
+ public:
+  ReadSnapshotParticipant(NodeShared& node, Worker& worker) : node_(node), worker_(worker) {}
+
+  void Handle(const ReadSnapshotStep& step, RpcReply reply);
+  void ScheduleMaintenance();  // after a view was pinned
+  void Close();
+
+ private:
+  class Round;
+  struct Pause {
+    std::uint64_t attempt = 0;
+    Instant began;
+  };
+
+  void StartRound(const ReadSnapshotStep& step, RpcReply reply);
+  void Drain(const ReadSnapshotStep& step, RpcReply reply);
+  void Keep(const ReadSnapshotStep& step, const RpcReply& reply);
+  void EndPause(std::uint64_t attempt);
+  void Maintain();
+
+  NodeShared& node_;
+  Worker& worker_;
+  std::optional<Pause> pause_;
+  Timer pause_timer_;
+  Instant next_pause_at_;
+  bool maintaining_ = false;
+  Scope scope_;
+};
+
+}  // namespace decree::node
