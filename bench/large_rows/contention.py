@@ -1,4 +1,4 @@
-"""Contention for a counter, a lock or the fence of a backup, on disks with slow syncs.
+"""Contention for a counter, a lock or the pause of a backup, on disks with slow syncs.
 
 Every sync takes 5 ms longer. Row counter: 96 HTTP clients each put a record and add to a counter in
 one batch. Rows backup-128 and backup-1024: eight clients send transfers during a backup of that

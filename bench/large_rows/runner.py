@@ -7,8 +7,8 @@ from typing import NamedTuple
 from . import (bulk, busy_watch, capacity, contention, distance, embedded, expiry, failover, floor,
                harness, http_rates, idle, large_shard, memory, move, native, overload, peers,
                placement, python_writes, range_commit, ranges, rates, read_leases, rebalance,
-               request_cpu, restart, restore, scale_out, small, space, split, tail, tenfold,
-               tombstones, watch)
+               request_cpu, restart, restore, scale_out, small, snapshots, space, split, tail,
+               tenfold, tombstones, watch)
 from .rebalance import Scenario
 from .report import Figure, Report, number
 from .subject import Step, Subject
@@ -113,6 +113,10 @@ ROWS = {
     "bulk": Row((bulk.all_kinds,)),
     "restore": Row((restore.cpu_time,), max_rounds=None, default=False),
     "restore-nodes": Row((restore.more_nodes,), max_rounds=None, default=False),
+    "snapshot": Row((snapshots.beside_writes,), max_rounds=None, default=False),
+    "snapshot-scan": Row((snapshots.scan,), max_rounds=None, default=False),
+    "snapshot-audit": Row((snapshots.audits,), default=False),
+    "snapshot-pause": Row((snapshots.pauses,), default=False),
     "prefix-delete-1": Row((functools.partial(bulk.delete, 1),)),
     "prefix-delete-64": Row((functools.partial(bulk.delete, 64),)),
     "space": Row((space.measure,)),
