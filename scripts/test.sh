@@ -126,12 +126,13 @@ case $mode in
     packages --quick
     # A test that is asked for by label is built and run even if it is slow.
     if [[ " $* " =~ \ (-L|--label-regex)\  ]]; then
+      phases[quick]=3
       build release build
     else
       build release build quick_tests
       set -- -LE '^(ci|packaging|slow)$' "$@"
+      step "40 fresh simulator seeds" "40 s" run_seeds 40 --summary
     fi
-    step "40 fresh simulator seeds" "40 s" run_seeds 40 --summary
     # The tests with real processes mostly wait, so they get a job of their own.
     step "tests" "4-8 min" run_tests build 15 -j "$(($(nproc) + 1))" "$@"
     ;;
