@@ -49,7 +49,7 @@ struct TakeReadSnapshot {
   std::uint64_t owner = 0;  // stands for the sender's token; set by the node that admits it
   std::uint64_t call = 0;   // the same in all attempts, which then share one snapshot
   NodeId reader;            // pin on this node's replicas where it has them; 0: on the leaders
-  std::optional<BackupSources> backup = {};  // also take a cut of each shard (kv/api/backup.h)
+  std::optional<BackupSources> backup;  // also take a cut of each shard (kv/api/backup.h)
   DECREE_FIELDS(prefix, ttl_ms, owner, call, reader, backup)
 };
 Status CheckLimits(const TakeReadSnapshot& take);

@@ -63,8 +63,9 @@ class TakeRequest final : public ShardRequest {
     result.detail = taken->detail;
     result.count = taken->paused_ms;
     Result<ReadSnapshotId> id = ReadSnapshotId::Parse(taken->id);
-    if (id) result.snapshot = std::make_shared<const ReadSnapshotId>(*std::move(id));
-    return id || taken->code != Errc::kOk;
+    if (!id) return taken->code != Errc::kOk;
+    result.snapshot = std::make_shared<const ReadSnapshotId>(*std::move(id));
+    return true;
   }
   milliseconds HoldTime(const RpcRequest& attempt) const override {
     return one_shard_ ? 0ms : std::min<milliseconds>(1s, milliseconds(attempt.timeout_ms / 2));

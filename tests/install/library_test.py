@@ -12,7 +12,10 @@ EXPORTED = {
     "decree::Client::" + name for name in
     ("Client", "~Client", "operator=", "Connect", "Get", "Put", "PutIfAbsent", "Del", "Cas",
      "Batch", "MultiGet", "MultiWrite", "Scan", "Rows", "ShardCount", "ScanShard", "Watch",
-     "Admin", "Execute", "Transact", "Add", "Touch", "Count", "DelPrefix")
+     "Admin", "Execute", "Transact", "Add", "Touch", "Count", "DelPrefix", "TakeSnapshot")
+} | {
+    "decree::Snapshot::" + name for name in
+    ("Release", "Get", "MultiGet", "Scan", "Rows", "Count", "ScanShard")
 } | {
     "decree::Lock::" + name for name in
     ("Lock", "~Lock", "operator=", "TryAcquire", "Acquire", "held", "fencing_token", "Release")

@@ -23,7 +23,8 @@ namespace decree {
 class Client;
 
 struct SnapshotOptions {  // of Client::TakeSnapshot
-  std::string prefix{};   // only keys that start with it can be read; with a {tag} it costs least
+  // Only keys that start with it can be read. With a {tag}, a snapshot costs least.
+  std::string prefix{};  // NOLINT(readability-redundant-member-init): may be left out by callers
   // It ends once it has not been read for this long. At most an hour; zero: a minute.
   std::chrono::milliseconds ttl{0};
   std::chrono::milliseconds timeout{0};  // of taking it; zero: the client's, but at least 10 s
@@ -40,7 +41,8 @@ struct SnapshotOptions {  // of Client::TakeSnapshot
 // waiting. They do not need their Client any more.
 class Snapshot {
  public:
-  Snapshot(std::shared_ptr<const Client> reader, std::string id)  // for Client::TakeSnapshot
+  // For Client::TakeSnapshot.
+  Snapshot(std::shared_ptr<const Client> reader, std::string id)
       : reader_(std::move(reader)), id_(std::move(id)) {}
 
   const std::string& id() const { return id_; }  // for ?snapshot= over HTTP

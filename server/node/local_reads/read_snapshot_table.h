@@ -73,10 +73,10 @@ class ReadSnapshotTable {
   struct Entry {
     SnapshotLease lease;
     std::shared_ptr<PinnedViews> views = std::make_shared<PinnedViews>();  // constant once kept
-    std::map<ShardId, std::shared_ptr<store::RowCut>> cuts = {};
+    std::map<ShardId, std::shared_ptr<store::RowCut>> cuts;
     Instant taken;
     Instant expires;
-    Instant announced = {};
+    Instant announced;
     bool used = false;  // since then
   };
   using Entries = std::map<std::uint64_t, Entry>;

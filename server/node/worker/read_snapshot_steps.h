@@ -37,19 +37,19 @@ struct ReadSnapshotStep {
   };
   Kind kind = Kind::kPin;
   std::uint64_t attempt = 0;
-  std::vector<StepTarget> shards = {};
+  std::vector<StepTarget> shards;
   std::uint64_t limit_ms = 0;  // then the node answers; for kDrain also the length of the pause
   bool with_cuts = false;      // a pin also takes the cut for a backup
-  std::vector<SnapshotLease> leases = {};
+  std::vector<SnapshotLease> leases;
   DECREE_FIELDS(kind, attempt, shards, limit_ms, with_cuts, leases)
 };
 
 // For one shard, or for one lease of kKeep.
 struct StepAnswer {
   Errc code = Errc::kUnavailable;
-  std::string detail = {};
+  std::string detail;
   NodeId leader = {};
-  std::optional<ShardRange> split = {};  // the shard's range, if it has split
+  std::optional<ShardRange> split;  // the shard's range, if it has split
   store::ShardStamp stamp = {};
   DECREE_FIELDS(code, detail, leader, split, stamp)
 };

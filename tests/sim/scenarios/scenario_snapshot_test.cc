@@ -171,7 +171,7 @@ TEST_F(SnapshotScenarioTest, APauseEndsByItselfWhenItsCoordinatorIsSilent) {
   EXPECT_EQ(cluster_->Put(leader, key, "v").code, Errc::kOk);
   EXPECT_GT(world_.now() - began, 250 * kMillis);
   EXPECT_LT(world_.now() - began, 600 * kMillis);
-  EXPECT_EQ(send(Kind::kDrain, 2), Errc::kBusy) << "the node rests, whoever asks";
+  EXPECT_EQ(send(Kind::kDrain, 2), Errc::kBusy) << "the node refuses other coordinators too";
 }
 
 TEST_F(SnapshotScenarioTest, OutlivesItsReplicaAndDoesNotDelayTheMove) {

@@ -16,6 +16,7 @@ bool SnapshotReader::Step(SnapshotState& state, Id& history, std::size_t shard, 
   if (state.pinned == std::array<Id, kShards>{}) {
     DECREE_CHECK(client() < kMaxClients && !scope_.splits);
     std::vector<BatchOp> gets;
+    gets.reserve(kShards);
     for (std::size_t key = 0; key < kShards; ++key) gets.push_back({BatchOpKind::kGet, KeyOf(key)});
     history = histories_.Invoke(history, client(), histories_.AddRequest(gets));
   }
