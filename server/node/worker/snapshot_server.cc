@@ -243,8 +243,8 @@ void SnapshotServer::LendCut(ShardHost& host, std::shared_ptr<store::RowCut> cut
   reply(Lent(id, nullptr, env.node()));
 }
 
-// A client does not notice that a node has started anew: the numbers of its former life mean
-// nothing now.
+// A client does not notice that a node has restarted, so an ID from before the restart must not
+// name a new snapshot.
 void SnapshotServer::SeedIds(Executor& executor) {
   if (last_id_ == 0) last_id_ = executor.RandomWord() >> 8;
 }
