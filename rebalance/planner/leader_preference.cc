@@ -13,19 +13,19 @@ namespace {
 // Differences below this are not worth a transfer, and a busy machine causes them by itself.
 constexpr Duration kRoundTripNoise = 10ms;
 
-const NodeHealth* HealthIfImpaired(const Layout& layout, NodeId node) {
-  const auto found = layout.view().health.find(node);
-  return found == layout.view().health.end() ? nullptr : &found->second;
+const NodeHealth* HealthIfImpaired(const PlanModel& model, NodeId node) {
+  const auto found = model.view().health.find(node);
+  return found == model.view().health.end() ? nullptr : &found->second;
 }
 
-bool IsWorkingVoter(const Layout& layout, const Copy& copy) {
-  const NodeHealth* health = HealthIfImpaired(layout, copy.node);
-  return copy.voter && layout.IsLive(copy) && (health == nullptr || !health->unhealthy());
+bool IsWorkingVoter(const PlanModel& model, const ReplicaModel& replica) {
+  const NodeHealth* health = HealthIfImpaired(model, replica.node().id);
+  return replica.voter() && replica.live() && (health == nullptr || !health->unhealthy());
 }
 
 // A link to a node that is unreachable anyway says nothing about its other end.
-bool IsHarderToReach(const Layout& layout, const ShardLayout& shard, NodeId node) {
-  const ClusterView& view = layout.view();
+bool IsHarderToReach(const PlanModel& model, const ShardModel& shard, NodeId node) {
+  const ClusterView& view = model.view();
   // The placement leader's calls are relayed, and a successor would have to find the cuts again.
   if (!shard.numbered() && !view.unreachable.contains(node)) return false;
   const auto cuts_at = [&view](NodeId end) {
@@ -37,20 +37,20 @@ bool IsHarderToReach(const Layout& layout, const ShardLayout& shard, NodeId node
            std::ranges::count_if(view.slow_links, counts);
   };
   const auto own = cuts_at(node);
-  return own > 0 && std::ranges::any_of(shard.copies, [&](const Copy& copy) {
-           return IsWorkingVoter(layout, copy) && layout.CouldLead(shard, copy) &&
-                  cuts_at(copy.node) < own;
+  return own > 0 && std::ranges::any_of(shard.replicas, [&](const ReplicaModel& replica) {
+           return IsWorkingVoter(model, replica) && model.CouldLead(shard, replica) &&
+                  cuts_at(replica.node().id) < own;
          });
 }
 
 // Other voters are measured against such ones.
-bool IsHealthyVoter(const Layout& layout, const ShardLayout& shard, const Copy& copy) {
-  return IsWorkingVoter(layout, copy) && !IsHarderToReach(layout, shard, copy.node);
+bool IsHealthyVoter(const PlanModel& model, const ShardModel& shard, const ReplicaModel& replica) {
+  return IsWorkingVoter(model, replica) && !IsHarderToReach(model, shard, replica.node().id);
 }
 
-bool InLeaderZone(const Layout& layout, NodeId node) {
-  const NodeRecord* record = layout.view().state->Node(node);
-  return record != nullptr && std::ranges::count(layout.settings().leader_zones, record->zone) > 0;
+bool InLeaderZone(const PlanModel& model, NodeId node) {
+  const NodeRecord* record = model.view().state->Node(node);
+  return record != nullptr && std::ranges::count(model.settings().leader_zones, record->zone) > 0;
 }
 
 // Both ends measure. Queueing only adds, so the lower figure is nearer to the truth.
@@ -65,14 +65,14 @@ std::optional<Duration> RoundTrip(const ClusterView& view, NodeId a, NodeId b) {
 }
 
 // Voters that are down count as well: a restart must not make a distant node look as good as any.
-std::optional<Duration> QuorumRoundTrip(const ClusterView& view, const ShardLayout& shard,
+std::optional<Duration> QuorumRoundTrip(const ClusterView& view, const ShardModel& shard,
                                         NodeId node) {
   std::size_t voters = 0;
   std::vector<Duration> trips;
-  for (const Copy& copy : shard.copies) {
-    voters += copy.voter ? 1 : 0;
-    if (!copy.voter || copy.node == node) continue;
-    if (const auto trip = RoundTrip(view, node, copy.node)) trips.push_back(*trip);
+  for (const ReplicaModel& replica : shard.replicas) {
+    voters += replica.voter() ? 1 : 0;
+    if (!replica.voter() || replica.node().id == node) continue;
+    if (const auto trip = RoundTrip(view, node, replica.node().id)) trips.push_back(*trip);
   }
   const std::size_t needed = voters / 2;
   if (needed == 0 || trips.size() < needed) return std::nullopt;
@@ -80,13 +80,13 @@ std::optional<Duration> QuorumRoundTrip(const ClusterView& view, const ShardLayo
   return trips[needed - 1];
 }
 
-LeaderRating RateByDistance(const Layout& layout, const ShardLayout& shard, NodeId node) {
-  const std::optional<Duration> own = QuorumRoundTrip(layout.view(), shard, node);
+LeaderRating RateByDistance(const PlanModel& model, const ShardModel& shard, NodeId node) {
+  const std::optional<Duration> own = QuorumRoundTrip(model.view(), shard, node);
   if (!own || *own <= kRoundTripNoise) return {};
   Duration best = *own;
-  for (const Copy& copy : shard.copies) {
-    if (!IsHealthyVoter(layout, shard, copy)) continue;
-    best = std::min(best, QuorumRoundTrip(layout.view(), shard, copy.node).value_or(best));
+  for (const ReplicaModel& replica : shard.replicas) {
+    if (!IsHealthyVoter(model, shard, replica)) continue;
+    best = std::min(best, QuorumRoundTrip(model.view(), shard, replica.node().id).value_or(best));
   }
   LeaderRating rating{.round_trip = *own, .best_round_trip = best};
   if (*own > best * 3 / 2 + kRoundTripNoise) rating.fit = LeaderFit::kTolerated;
@@ -96,18 +96,18 @@ LeaderRating RateByDistance(const Layout& layout, const ShardLayout& shard, Node
 
 }  // namespace
 
-LeaderRating RateLeader(const Layout& layout, const ShardLayout& shard, NodeId node) {
-  if (const NodeHealth* health = HealthIfImpaired(layout, node)) {
+LeaderRating RateLeader(const PlanModel& model, const ShardModel& shard, NodeId node) {
+  if (const NodeHealth* health = HealthIfImpaired(model, node)) {
     return {.fit = health->unhealthy() ? LeaderFit::kAvoided : LeaderFit::kTolerated,
             .health = health};
   }
-  if (IsHarderToReach(layout, shard, node)) return {.fit = LeaderFit::kAvoided, .by_links = true};
-  if (layout.settings().leader_zones.empty()) return RateByDistance(layout, shard, node);
-  if (InLeaderZone(layout, node)) return {.by_zone = true};
-  const bool possible = std::ranges::any_of(shard.copies, [&](const Copy& copy) {
-    return IsHealthyVoter(layout, shard, copy) && InLeaderZone(layout, copy.node);
+  if (IsHarderToReach(model, shard, node)) return {.fit = LeaderFit::kAvoided, .by_links = true};
+  if (model.settings().leader_zones.empty()) return RateByDistance(model, shard, node);
+  if (InLeaderZone(model, node)) return {.by_zone = true};
+  const bool possible = std::ranges::any_of(shard.replicas, [&](const ReplicaModel& replica) {
+    return IsHealthyVoter(model, shard, replica) && InLeaderZone(model, replica.node().id);
   });
-  if (!possible) return RateByDistance(layout, shard, node);
+  if (!possible) return RateByDistance(model, shard, node);
   return {.fit = LeaderFit::kAvoided, .by_zone = true};
 }
 

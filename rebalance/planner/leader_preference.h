@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "rebalance/planner/layout.h"
+#include "rebalance/planner/model.h"
 
 namespace decree::rebalance {
 
@@ -23,7 +23,11 @@ struct LeaderRating {
 };
 
 // The node need not hold a replica of the shard.
-LeaderRating RateLeader(const Layout& layout, const ShardLayout& shard, NodeId node);
+LeaderRating RateLeader(const PlanModel& model, const ShardModel& shard, NodeId node);
+inline bool IsPreferredLeader(const PlanModel& model, const ShardModel& shard,
+                              const NodeModel& node) {
+  return RateLeader(model, shard, node.id).fit == LeaderFit::kPreferred;
+}
 std::string WhyAvoided(NodeId node, const LeaderRating& rating);
 
 }  // namespace decree::rebalance

@@ -168,6 +168,7 @@ Result<std::string> ReadAll(const std::string& path) {
 
 int Generate(std::uint64_t first, std::uint64_t count, Duration interval, bool each) {
   std::size_t failed = 0, moves = 0, splits = 0, transfers = 0, searched = 0, optimal = 0;
+  double bytes = 0;
   for (std::uint64_t seed = first; seed - first < count; ++seed) {
     const TrialResult trial = RunGeneratedCluster(seed, interval);
     for (const DecreeRecord& decree : trial.decrees) {
@@ -180,13 +181,15 @@ int Generate(std::uint64_t first, std::uint64_t count, Duration interval, bool e
     failed += trial.fault.has_value();
     moves += trial.counts.moves - trial.counts.splits;
     splits += trial.counts.splits;
+    bytes += trial.counts.bytes;
     transfers += trial.transfers_at_rest;
     searched += trial.optimal.has_value();
     optimal += trial.optimal.value_or(false);
   }
   std::cout << count << " clusters, " << failed << " failed; " << moves << " moves, " << splits
             << " splits, " << transfers << " leader transfers at rest; " << optimal << " of "
-            << searched << " tiny ones have as few high disks as an exhaustive search\n";
+            << searched << " tiny ones have as few high disks as an exhaustive search; "
+            << static_cast<std::uint64_t>(bytes / 0x1p30) << " GiB moved\n";
   return failed == 0 ? 0 : 1;
 }
 

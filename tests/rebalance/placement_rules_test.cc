@@ -3,7 +3,7 @@
 
 #include <functional>
 
-#include "rebalance/planner/move_rules.h"
+#include "rebalance/planner/constraints.h"
 #include "rebalance/planner/split_planner.h"
 #include "tests/rebalance/planner_fixture.h"
 
@@ -29,14 +29,14 @@ class RuleCluster : public PlannedCluster {
 struct Circumstance {
   const char* name;
   std::function<void(RuleCluster&)> arrange;
-  MoveObstacle obstacle = MoveObstacle::kTarget;
+  std::optional<Refusal> refusal = Refusal::kNotOpen;
 };
 
 std::vector<Circumstance> ClosedTargets() {
   return {{"silent", [](RuleCluster& c) { c.view.alive[{4}] = false; }},
           {"maintained", [](RuleCluster& c) { c.view.maintained.insert({4}); }},
           {"draining", [](RuleCluster& c) { c.view.also_draining_disk = {400}; }},
-          {"full", [](RuleCluster& c) { c.Fill(4); }},
+          {"full", [](RuleCluster& c) { c.Fill(4); }, Refusal::kDiskFull},
           {"stalled",
            [](RuleCluster& c) {
              for (const DiskRecord& disk : c.view.state->Node({4})->disks)
@@ -48,7 +48,8 @@ std::vector<Circumstance> ClosedTargets() {
              for (const NodeId voter : {NodeId{1}, NodeId{2}, NodeId{3}})
                c.view.cut_links.insert({voter, NodeId{4}});
            }},
-          {"open files", [](RuleCluster& c) { c.view.disk_vitals[{400}].max_replicas = 1; }}};
+          {"open files", [](RuleCluster& c) { c.view.disk_vitals[{400}].max_replicas = 1; },
+           Refusal::kOpenFiles}};
 }
 
 // Each cause alone leads to the action, and none does together with any of the obstacles.
@@ -67,18 +68,18 @@ void ExpectPrevented(const std::vector<Circumstance>& causes,
   }
 }
 
-MoveObstacle CheckMoveFromNode1(RuleCluster& cluster, NodeId to, Room room) {
-  Plan plan;
-  Layout layout(cluster.Look(), plan);
-  const Goals goals(layout, Goals::Mode::kMoves);
-  PlanStep step{&layout.Shard({0}), kNoDisk, layout.FirstDiskOf({1}), layout.FirstDiskOf(to)};
-  return MoveRules(layout, goals).Check(step, room);
+std::optional<Refusal> CheckMoveFromNode1(RuleCluster& cluster, NodeId to, Room room) {
+  const PlanModel model(cluster.Look());
+  const auto& disks = model.disks();
+  const Step step{&model.shards().front(), &disks[0], &disks[to.value - 1], Step::Kind::kMove,
+                  room};
+  return Check(model, step, Urgency::kOptional);
 }
 
 TEST(PlacementRulesTest, TheyHoldForAMoveNowOrLaterAndForBothHalvesOfASwap) {
-  using enum MoveObstacle;
+  using enum Refusal;
   std::vector<Circumstance> rules = {
-      {"nothing", [](RuleCluster&) {}, kNone},
+      {"nothing", [](RuleCluster&) {}, std::nullopt},
       {"zone", [](RuleCluster& c) { c.SetZone(4, "b"); }, kZone},
       {"moving", [](RuleCluster& c) { c.Do(c.MoveOfShard0()); }, kInFlight},
       {"differs", [](RuleCluster& c) { c.view.differing.insert({0}); }, kDiffers},
@@ -94,13 +95,13 @@ TEST(PlacementRulesTest, TheyHoldForAMoveNowOrLaterAndForBothHalvesOfASwap) {
   for (const Room room : {Room::kNow, Room::kAfterDepartures, Room::kForSwap}) {
     SCOPED_TRACE(static_cast<int>(room));
     RuleCluster plain;
-    EXPECT_EQ(CheckMoveFromNode1(plain, {2}, room), kTarget) << "it has a replica";
+    EXPECT_EQ(CheckMoveFromNode1(plain, {2}, room), kNodeHoldsReplica) << "it has a replica";
     for (const Circumstance& rule : rules) {
       RuleCluster cluster = plain;
       rule.arrange(cluster);
       // The first half of a swap goes to the very disk that is too full.
-      const bool exempt = rule.obstacle == kProbation && room == Room::kForSwap;
-      EXPECT_EQ(CheckMoveFromNode1(cluster, {4}, room), exempt ? kNone : rule.obstacle)
+      const bool exempt = rule.refusal == kProbation && room == Room::kForSwap;
+      EXPECT_EQ(CheckMoveFromNode1(cluster, {4}, room), exempt ? std::nullopt : rule.refusal)
           << rule.name;
     }
   }
