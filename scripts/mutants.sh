@@ -49,6 +49,8 @@ declare -A tests=(
   [RENEWED_FENCE_HAS_HELD]="build-bugs/tests/client/cli_test --gtest_filter=BackupFenceTest.*"
   [HOLDER_COUNTS_FROM_ANSWER]="build-bugs/tests/embedding/embedding_test --gtest_filter=*.ALate*"
   [SNAPSHOT_CHECKS_LOCKS_AT_PIN]="build-bugs/txn-check snapshot"
+  [SNAPSHOT_IGNORES_VERSION]=${scenario/Split/Snapshot}HoldsNoWrite*
+  [SNAPSHOT_CONFIRMS_AT_PIN]=${scenario/Split/Snapshot}HoldsNoWrite*
   [TAG_SNAPSHOT_IGNORES_LOCKS]=${scenario/Split/Snapshot}OfATagWaits*
   [SNAPSHOT_LOSES_SPLIT_ROWS]=${scenario/Split/Snapshot}KeepsBothHalves*
   [RANGE_KEY_EXPIRES]="build-bugs/txn-check range-expiry"
@@ -82,6 +84,8 @@ declare -A tests=(
   [PLACEMENT_STAYS_AT_THREE]=${scenario/Split/Placement}FiveReplicas*
   [RESTART_ENDS_DISK_DRAIN]=${scenario/Split/Placement}ADisk*
   [USED_DISK_REMOVED]=${scenario/Split/Placement}ADisk*
+  [MONITOR_HISTORY_FORGOTTEN]=${scenario/Split/Placement}AProbation*
+  [ALL_SHARDS_IGNORED]=${scenario/Split/Placement}ANodeWithAllShards*
   [OLD_CLIENTS_IGNORED]=${planner}SaysWhyItDoesNotSplit
   [HOT_TAG_IGNORED]=${planner}SplitsForLoadUnlessOneTagHasIt)
 

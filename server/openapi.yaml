@@ -510,6 +510,20 @@ paths:
         '200': {description: The node, content: {application/json: {schema: {$ref: '#/components/schemas/NodeItself'}}}}
         '404': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/nodes:drain:
+    parameters: [{$ref: '#/components/parameters/timeout'}]
+    post:
+      tags: [cluster]
+      operationId: drainNodes
+      summary: Drain several nodes together, so that no replica moves twice. If one of them cannot be drained, none is
+      parameters: [{$ref: '#/components/parameters/idempotencyKey'}]
+      requestBody:
+        required: true
+        content: {application/json: {schema: {type: object, required: [nodes], properties: {nodes: {type: array, minItems: 1, items: {$ref: '#/components/schemas/Id'}}}}}}
+      responses:
+        '202': {$ref: '#/components/responses/Accepted'}
+        '422': {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/admin/nodes/{id}:drain:
     parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/timeout'}]
     post:
@@ -1275,7 +1289,7 @@ components:
               shard: {$ref: '#/components/schemas/ShardId'}
               move: {$ref: '#/components/schemas/Id'}
               peer: {type: integer, description: 'With `link_down` and `link_slow`, the other end of the link'}
-              kind: {type: string, description: '`clock_skew`, `disk_full`, `disk_slow`, `link_down`, `link_slow`, `node_slow`, `node_unreachable`, `node_unsteady`, `replica_damaged`, `replica_stuck`, `shard_limit` or `zone_majority`; absent for an alarm about a move or differing replicas'}
+              kind: {type: string, description: '`all_shards_unmet`, `clock_skew`, `disk_full`, `disk_slow`, `link_down`, `link_slow`, `node_slow`, `node_unreachable`, `node_unsteady`, `replica_damaged`, `replica_stuck`, `shard_limit` or `zone_majority`; absent for an alarm about a move or differing replicas'}
               limit: {type: string, description: 'For `shard_limit`, the name of the limit'}
               node: {type: [integer, 'null']}
               reason: {type: string}
@@ -1319,7 +1333,8 @@ components:
               high: {type: boolean, description: 'It is full or above its high mark. Absent before release 0.5.0'}
         health: {type: string, enum: [healthy, slow, unsteady], description: Absent before release 0.5.0}
         load: {type: [number, 'null'], description: 'Share of the time in which its workers run or wait for a CPU. Null below format level 5. Absent before release 0.5.0'}
-        speed: {type: number, description: 'Relative to the fastest node. It is 1 until the node has been a bottleneck. Absent before release 0.5.0'}
+        speed: {type: number, description: 'Relative to the fastest node. It follows the CPU quota, and is otherwise 1, until the node has been a bottleneck. Absent before release 0.5.0'}
+        all_shards: {type: boolean, description: 'The node asks for a voter of every shard. Absent before release 0.6.0'}
         replicas: {type: integer}
         leaders: {type: integer}
         bytes: {type: integer}
@@ -1401,7 +1416,7 @@ components:
         error_text: {type: [string, 'null'], description: '`error` worded for display (see DisplayText); null if `error` is null'}
         created: {type: integer}
         finished: {type: [integer, 'null']}
-    Goal: {type: string, enum: [replicas, zones, space, leaders, load, balance], description: 'What the action improves. Absent before release 0.5.0'}
+    Goal: {type: string, enum: [replicas, zones, space, all_shards, leaders, load, balance], description: 'What the action improves. Absent before release 0.5.0'}
     Plan:
       type: object
       required: [id, moves, more, transfers, rejected, rejected_more, bytes, seconds, spread_before, spread_after]

@@ -4,7 +4,6 @@ There are 64 requests in flight for each node, half of them puts, on a tenth of 
 
 capacity, capacity-native: three nodes of 0.2 cores with 32 shards become six. Valkey runs a primary
 and another primary's replica under each quota.
-capacity-weak: a node of 0.14 cores joins three of 0.35.
 capacity-auto: as capacity, but the store has one shard until the nodes join.
 auto-saturated: three nodes with `--shards auto` after two minutes, beside three with four shards.
 """
@@ -35,13 +34,13 @@ def _start_load(subject: Subject, system: str, ports: Sequence[object]) -> inter
     return intervals.Load(subject.tools.load, workload, in_flight=_IN_FLIGHT * len(ports))
 
 
-def _load_nodes(subject: Subject, nodes: list[Node], http: bool = True) -> intervals.Load:
+def load_nodes(subject: Subject, nodes: list[Node], http: bool = True) -> intervals.Load:
     ports = [(node.http if http else node.rpc).rpartition(":")[2] for node in nodes]
     return _start_load(subject, "http" if http else "decree", ports)
 
 
 @contextlib.contextmanager
-def _three_nodes(subject: Subject, shards: int, limit: Limit, cores: float) -> Iterator[Cluster]:
+def three_nodes(subject: Subject, shards: int, limit: Limit, cores: float) -> Iterator[Cluster]:
     with subject.temporary_cluster(shards) as cluster:
         subject.fill(cluster, records.tsv(range(_keys(subject)), subject.sizes.value_bytes))
         cluster.grow_to_three()
@@ -69,9 +68,6 @@ class Join:
     target: Target | None = None
     shards: int = 32  # 1: as with `--shards auto`, from the join on
     http: bool = True
-    cores: float = _CORES
-    new_cores: tuple[float, ...] = (_CORES,) * 3
-    settle_periods: int = 1
 
     def _compare(self, subject: Subject, old: intervals.Load, join: Callable[[], intervals.Load],
                  rebalance: Callable[[], object]) -> Iterator[Figure]:
@@ -84,7 +80,7 @@ class Join:
             with contextlib.closing(join()) as new:
                 rebalance()
                 seconds = time.monotonic() - began
-                for periods in (self.settle_periods, 2):
+                for periods in (1, 2):
                     time.sleep(periods * period_s)
                     old.next_interval()
                     new.next_interval()
@@ -98,8 +94,7 @@ class Join:
                      at_most(0))
 
     def measure(self, subject: Subject) -> Iterator[Figure]:
-        with cpu_limits() as limit, _three_nodes(subject, self.shards, limit,
-                                                 self.cores) as cluster:
+        with cpu_limits() as limit, three_nodes(subject, self.shards, limit, _CORES) as cluster:
             joined = 0.0
 
             def join() -> intervals.Load:
@@ -107,12 +102,12 @@ class Join:
                 joined = time.time()
                 if self.shards == 1:
                     _allow_splits(cluster)
-                for cores in self.new_cores:
-                    limit(cores, [cluster.add_node().pid])
-                return _load_nodes(subject, cluster.nodes[3:], self.http)
+                for _ in range(3):
+                    limit(_CORES, [cluster.add_node().pid])
+                return load_nodes(subject, cluster.nodes[3:], self.http)
 
             yield from self._compare(
-                subject, _load_nodes(subject, cluster.nodes, self.http), join,
+                subject, load_nodes(subject, cluster.nodes, self.http), join,
                 lambda: wait_until("the moves end", lambda: _moves_have_ended(cluster), 900,
                                    every=1))
             ended_ms = max(move["finished"] or 0 for move in cluster.entry.admin("moves")["moves"]
@@ -125,7 +120,7 @@ class Join:
             pids = servers.pids()
             primaries, replicas = pids[:6], pids[6:]
             for primary, replica in zip(primaries, (1, 2, 0, 4, 5, 3)):
-                limit(self.cores, [primary, replicas[replica]])
+                limit(_CORES, [primary, replicas[replica]])
             yield from self._compare(subject, _start_load(subject, "valkey", servers.primaries),
                                      lambda: _start_load(subject, "valkey", servers.spares),
                                      servers.fill_spare)
@@ -134,16 +129,15 @@ class Join:
 HTTP = Join("three to six", at_least(1.6))
 NATIVE = Join("three to six, native", http=False)
 VALKEY = Join("three to six, Valkey")
-WEAK = Join("weak node", at_least(1), cores=0.35, new_cores=(0.14,), settle_periods=3)
 AUTO = Join("three to six, auto", shards=1)
 
 
 def auto_saturated(subject: Subject) -> Iterator[Figure]:
     period_s = subject.sizes.capacity_period_s
-    with cpu_limits() as limit, _three_nodes(subject, 1, limit, _CORES) as auto, _three_nodes(
+    with cpu_limits() as limit, three_nodes(subject, 1, limit, _CORES) as auto, three_nodes(
             subject, 4, limit, _CORES) as fixed, contextlib.ExitStack() as stack:
         _allow_splits(auto)
-        loads = [stack.enter_context(contextlib.closing(_load_nodes(subject, cluster.nodes)))
+        loads = [stack.enter_context(contextlib.closing(load_nodes(subject, cluster.nodes)))
                  for cluster in (auto, fixed)]
         for periods in (24, 6):
             time.sleep(periods * period_s)

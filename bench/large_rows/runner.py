@@ -8,7 +8,7 @@ from . import (bulk, busy_watch, capacity, contention, distance, embedded, expir
                harness, http_rates, idle, large_shard, memory, move, native, overload, peers,
                placement, python_writes, range_commit, ranges, rates, read_leases, rebalance,
                request_cpu, restart, restore, scale_out, small, snapshots, space, split, tail,
-               tenfold, tombstones, watch)
+               tenfold, tombstones, watch, weak_node)
 from .rebalance import Scenario
 from .report import Figure, Report, number
 from .subject import Step, Subject
@@ -101,7 +101,8 @@ ROWS = {
     "capacity": Row((capacity.HTTP.measure, PeerStep("valkey", capacity.VALKEY.measure_valkey)),
                     max_rounds=None, default=False),
     "capacity-native": Row((capacity.NATIVE.measure,), max_rounds=None, default=False),
-    "capacity-weak": Row((capacity.WEAK.measure,), max_rounds=None, default=False),
+    "capacity-weak": Row((weak_node.join,), max_rounds=None, default=False),
+    "capacity-weak-layouts": Row((weak_node.layouts,), max_rounds=None, default=False),
     "capacity-auto": Row((capacity.AUTO.measure,), max_rounds=None, default=False),
     "auto-saturated": Row((capacity.auto_saturated,), max_rounds=None, default=False),
     "move": Row((move.measure,)),

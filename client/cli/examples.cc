@@ -36,6 +36,7 @@ constexpr const char* kCommandExamples[] = {
     "decree node list",
     "decree node drain 3",
     "decree node drain node-3 --wait",
+    "decree node drain 4 5 6",
     "decree node drain 2 --for 10m",
     "decree node remove 3",
     "decree node check-stop 2 3",

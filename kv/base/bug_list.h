@@ -377,6 +377,10 @@
       "a restart forgets what a split added to the shard's limits")                               \
   BUG(SPLIT_WAITS_FORGOTTEN, "test", "rebalance/planner/split_planner.cc",                        \
       "a new placement leader waits for a split from the start")                                  \
+  BUG(MONITOR_HISTORY_FORGOTTEN, "test", "rebalance/monitor/cluster_monitor.cc",                  \
+      "a new placement leader forgets speeds and probations")                                     \
+  BUG(ALL_SHARDS_IGNORED, "test", "rebalance/planner/goals/all_shards_goal.cc",                   \
+      "a node with all_shards gets no missing replicas")                                          \
   BUG(WATCH_JOINS_FROM_BEHIND, "watch", "kv/routing/watch/key_watch.cc",                          \
       "a watch joins a feed that has passed its position")                                        \
   BUG(OLD_POLL_MOVES_A_NEW_WATCH, "watch", "kv/routing/watch/key_watch.cc",                       \
@@ -417,11 +421,11 @@
       "a put that is to keep the TTL removes it")                                                 \
   BUG(CACHED_RANGE_MISSES_INSERT, "transaction", "kv/state/range_cache.cc",                       \
       "a cached range lacks a key that was inserted after its last check")                        \
-  BUG(SNAPSHOT_IGNORES_VERSION, "transaction", "kv/state/shard_stamp.cc",                         \
+  BUG(SNAPSHOT_IGNORES_VERSION, "test", "kv/state/shard_stamp.cc",                                \
       "a read snapshot does not confirm that a shard's version is unchanged")                     \
   BUG(SNAPSHOT_CHECKS_LOCKS_AT_PIN, "test", "kv/state/shard_stamp.cc",                            \
       "a read snapshot looks for prepared writes only when it pins")                              \
-  BUG(SNAPSHOT_CONFIRMS_AT_PIN, "transaction", "server/node/worker/read_snapshot_attempt.cc",     \
+  BUG(SNAPSHOT_CONFIRMS_AT_PIN, "test", "server/node/worker/read_snapshot_attempt.cc",            \
       "a read snapshot confirms a shard before all are pinned")                                   \
   BUG(TAG_SNAPSHOT_IGNORES_LOCKS, "test", "server/node/replica/read/view_pinner.cc",              \
       "the read snapshot of a tag does not wait for a prepared write")                            \

@@ -4,6 +4,7 @@
 #include <span>
 #include <utility>
 
+#include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
 #include "rebalance/placement/pending_repairs.h"
@@ -101,6 +102,26 @@ bool SameExceptForHousekeeping(ReplicaReport before, const ReplicaReport& after)
   return before == after;
 }
 
+// A fault that lasts moves the end of its probation all the time, which is not worth a write each.
+bool IsOutdated(const MonitorHistory& stored, MonitorHistory present) {
+  const auto is_near = [](const ProbationRecord& a, const ProbationRecord& b) {
+    constexpr WallMs kToleranceMs = 10'000;
+    return a.length_ms == b.length_ms &&
+           std::max(a.ends_ms, b.ends_ms) - std::min(a.ends_ms, b.ends_ms) < kToleranceMs;
+  };
+  const auto tolerate = [](const auto& old, auto& records, const auto& same) {
+    for (auto& [key, record] : records) {
+      if (old.contains(key) && same(old.at(key), record)) record = old.at(key);
+    }
+  };
+  tolerate(stored.high_disks, present.high_disks, is_near);
+  tolerate(stored.slow_links, present.slow_links, is_near);
+  tolerate(stored.nodes, present.nodes, [&](const HealthRecord& a, const HealthRecord& b) {
+    return is_near(a.probation, b.probation) && a.unsteady == b.unsteady;
+  });
+  return present != stored;
+}
+
 }  // namespace
 
 ClusterMonitor::Receipt ClusterMonitor::OnReport(const PlacementState& state, NodeReport report,
@@ -126,7 +147,7 @@ ClusterMonitor::Receipt ClusterMonitor::OnReport(const PlacementState& state, No
       changed_ = true;
   }
   const HealthReport& before = received.report.health;
-  if (before.damaged != report.health.damaged ||
+  if (before.damaged != report.health.damaged || received.report.profile != report.profile ||
       before.stalled_disks.size() != report.health.stalled_disks.size())
     changed_ = true;
   health_.OnReport(report, now);
@@ -146,6 +167,8 @@ void ClusterMonitor::RememberLeaders(const ReceivedReport& received) {
 std::vector<ClusterMonitor::Proposal> ClusterMonitor::Tick(const PlacementState& state, Instant now,
                                                            WallMs time_ms) {
   DECREE_CHECK(now >= started_);
+  if (!std::exchange(restored_, true) && !DECREE_BUG(MONITOR_HISTORY_FORGOTTEN))
+    Restore(state.monitor_history(), now, time_ms);
   std::erase_if(reports_, [&](const auto& item) {
     const NodeRecord* node = state.Node(item.first);
     const bool removed = node == nullptr || node->state == NodeState::kRemoved;
@@ -173,7 +196,35 @@ std::vector<ClusterMonitor::Proposal> ClusterMonitor::Tick(const PlacementState&
     propose(id, SetNodeState{id, NodeState::kDrained,
                              "nothing is left on it" + DrainTime(state, id, time_ms)});
   }
+  if (state.format_level() >= kFormatLevel6) {
+    MonitorHistory history = Save(state, now, time_ms);
+    if (IsOutdated(state.monitor_history(), history)) propose({}, std::move(history));
+  }
   return proposals;
+}
+
+void ClusterMonitor::Restore(const MonitorHistory& history, Instant now, WallMs time_ms) {
+  health_.Restore(history, now, time_ms);
+  loads_.Restore(history, now);
+  for (const auto& [disk, record] : history.high_disks) {
+    high_disks_[disk].Restore(record, now, time_ms);
+    recently_high_.insert(disk);
+  }
+}
+
+MonitorHistory ClusterMonitor::Save(const PlacementState& state, Instant now,
+                                    WallMs time_ms) const {
+  MonitorHistory history;
+  health_.Save(history, now, time_ms);
+  loads_.Save(history);
+  for (const auto& [disk, probation] : high_disks_) {
+    if (probation.Remembered(now)) history.high_disks[disk] = probation.Save(now, time_ms);
+  }
+  std::erase_if(history.speed_permille, [&](const auto& speed) {
+    const NodeRecord* node = state.Node(speed.first);
+    return node == nullptr || node->state == NodeState::kRemoved;
+  });
+  return history;
 }
 
 void ClusterMonitor::WatchDisks(const PlacementState& state, Instant now) {
@@ -352,6 +403,7 @@ ClusterView ClusterMonitor::View(const PlacementState& state, Instant now, WallM
     const NodeSplitReport& split = received->second.report.split;
     if (Alive(id, now)) view.workers += split.workers;
     if (!split.old_client.empty()) view.old_client = split.old_client;
+    if (received->second.report.profile.all_shards) view.all_shards.insert(id);
     for (const DiskReport& disk : received->second.report.disks) {
       view.disk_used_bytes[disk.incarnation] = disk.used_bytes;
       if (disk.full() && !disk.failed) view.full_disks.insert(disk.incarnation);

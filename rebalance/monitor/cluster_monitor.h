@@ -1,9 +1,9 @@
 // Turns the nodes' reports into a ClusterView, and decides when a node is dead, back or drained. It
 // has no clock and sends nothing.
 //
-// One monitor serves one leadership of the placement group, and starts without any knowledge. The
-// caller must call Tick several times a second, propose what the monitor returns, and report the
-// end of each proposal. At most one proposal about a node is in flight.
+// One monitor serves one leadership of the placement group, and starts with only the stored
+// MonitorHistory. The caller must call Tick several times a second, propose what the monitor
+// returns, and report the end of each proposal. At most one proposal about a node is in flight.
 #pragma once
 
 #include <map>
@@ -29,7 +29,7 @@ class ClusterMonitor {
     Duration suspect_after = 3s;
   };
   struct Proposal {
-    NodeId node;
+    NodeId node;  // 0: it concerns no single node
     PlacementChange change;
   };
   struct Receipt {
@@ -65,6 +65,9 @@ class ClusterMonitor {
   bool IsStalled(NodeId node, Incarnation disk) const;
   const DamagedReplica* DamageOf(ShardId shard, const ReplicaPlace& place) const;  // may be null
   bool IsUnhealthy(NodeId node) const { return health_.IsUnhealthy(node); }
+  bool WantsAllShards(NodeId node) const {
+    return reports_.contains(node) && reports_.at(node).report.profile.all_shards;
+  }
   // Nodes that should be up but are not alive. Nothing may be planned without them.
   std::vector<NodeId> Unheard(const PlacementState& state, Instant now) const;
   // Until this is false, the monitor would call nodes down that are not.
@@ -82,6 +85,8 @@ class ClusterMonitor {
                   const std::set<ReplicaKey>& newcomers, Instant now) const;
   void WatchDisks(const PlacementState& state, Instant now);
   void WatchUselessDisks(const PlacementState& state, Instant now, WallMs time_ms);
+  void Restore(const MonitorHistory& history, Instant now, WallMs time_ms);
+  MonitorHistory Save(const PlacementState& state, Instant now, WallMs time_ms) const;
 
   Options options_;
   Instant started_;
@@ -90,6 +95,7 @@ class ClusterMonitor {
   std::map<ShardId, Instant> led_;  // by a report that is no longer in reports_
   std::set<NodeId> proposing_;
   bool changed_ = false;
+  bool restored_ = false;
 
   HealthTracker health_;
   LinkTracker links_;

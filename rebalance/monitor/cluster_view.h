@@ -51,7 +51,7 @@ struct NodeHealth {
   Duration own{};
   Duration peers{};
   std::uint32_t silences = 0;
-  enum class Cause : std::uint8_t { kLatency, kStall, kLateAnswers };  // of being slow
+  using Cause = SlowCause;
   Cause cause = Cause::kLatency;
 
   bool unhealthy() const { return state >= State::kSlow; }
@@ -72,7 +72,7 @@ struct ClusterView {
   // makes it begin at other disks, so that hopeless ones cannot hide the rest for ever.
   std::size_t max_effort = SIZE_MAX;
   std::size_t search_round = 0;
-  NodeId also_draining;  // planned as if this node were being drained; 0: none
+  std::set<NodeId> also_draining;  // planned as if these nodes were being drained
   std::map<Incarnation, std::uint64_t> disk_used_bytes;
   std::map<Incarnation, std::uint64_t> disk_leftover_bytes;  // of replicas that have moved away
   std::map<Incarnation, DiskVitals> disk_vitals;
@@ -83,7 +83,9 @@ struct ClusterView {
   std::map<ReplicaKey, Errc> stuck;           // members that keep failing to fetch a snapshot
   std::map<NodeId, NodeHealth> health;        // missing: healthy
   std::map<NodeId, double> node_loads;        // from 0 to 1, steady; missing: unknown
-  std::map<NodeId, double> node_speeds;  // up to 1; empty until some node has been a bottleneck
+  std::map<NodeId, double> present_loads;     // the same over the last second or two
+  // Up to 1. Empty until some node has been a bottleneck, or has a smaller CPU quota.
+  std::map<NodeId, double> node_speeds;
   // Over the last 20 seconds. Less extreme once no load has changed for a long time.
   std::map<NodeId, std::vector<double>> worker_loads;
   std::map<std::pair<NodeId, NodeId>, Duration> round_trips;  // as the first one has measured it
@@ -101,6 +103,7 @@ struct ClusterView {
   // Stalled or unreachable for dead_node_delay_s: their replicas are replaced.
   std::set<Incarnation> abandoned_disks;
   std::set<ReplicaKey> damaged;
+  std::set<NodeId> all_shards;  // they want a voter of every shard
 
   // Each node sends its messages on connections of its own, so votes need both directions.
   bool Linked(NodeId a, NodeId b) const {

@@ -264,6 +264,7 @@ bool HealthTracker::Tick(const PlacementState& state, const Reports& reports, In
       health.state = measured == slow.end() ? HealthState::kHealthy : HealthState::kDoubtful;
     }
     if (is_slow || flaps) node.probation.OnFault(now);
+    if (is_slow || flaps) node.was_unsteady = !is_slow;
     health.probation = is_slow || flaps ? Duration() : node.probation.Left(now);
     changed = changed || health.state != before;
   }
@@ -274,6 +275,41 @@ bool HealthTracker::Tick(const PlacementState& state, const Reports& reports, In
 bool HealthTracker::IsUnhealthy(NodeId node) const {
   const auto found = nodes_.find(node);
   return found != nodes_.end() && found->second.health.unhealthy();
+}
+
+void HealthTracker::Save(MonitorHistory& history, Instant now, WallMs time_ms) const {
+  for (const auto& [id, node] : nodes_) {
+    if (!node.probation.Remembered(now)) continue;
+    const NodeHealth& health = node.health;
+    history.nodes[id] = {node.probation.Save(now, time_ms),
+                         node.was_unsteady,
+                         health.silences,
+                         health.cause,
+                         health.kind,
+                         static_cast<std::uint64_t>(health.own / 1us),
+                         static_cast<std::uint64_t>(health.peers / 1us)};
+  }
+  for (const auto& [link, probation] : links_) {
+    if (probation.Remembered(now)) history.slow_links[link] = probation.Save(now, time_ms);
+  }
+}
+
+// The next Tick ends the probations that have run out.
+void HealthTracker::Restore(const MonitorHistory& history, Instant now, WallMs time_ms) {
+  using std::chrono::microseconds;
+  for (const auto& [id, record] : history.nodes) {
+    Node& node = nodes_[id];
+    node.probation.Restore(record.probation, now, time_ms);
+    node.was_unsteady = record.unsteady;
+    node.health = {record.unsteady ? HealthState::kUnsteady : HealthState::kSlow,
+                   {},
+                   record.kind,
+                   microseconds(record.own_us),
+                   microseconds(record.peers_us),
+                   record.silences,
+                   record.cause};
+  }
+  for (const auto& [link, record] : history.slow_links) links_[link].Restore(record, now, time_ms);
 }
 
 void HealthTracker::AddTo(ClusterView& view) const {

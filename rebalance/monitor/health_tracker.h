@@ -26,11 +26,14 @@ class HealthTracker {
   bool Tick(const PlacementState& state, const Reports& reports, Instant now, WallMs time_ms);
   void AddTo(ClusterView& view) const;
   bool IsUnhealthy(NodeId node) const;
+  void Save(MonitorHistory& history, Instant now, WallMs time_ms) const;
+  void Restore(const MonitorHistory& history, Instant now, WallMs time_ms);
 
  private:
   struct Node {
     NodeHealth health;
     Probation probation;
+    bool was_unsteady = false;  // rather than slow, at its last fault
     Instant slow_since = kNever;
     Duration missed{};  // since its last report, counting only time in which this tracker ran
     bool silence_counted = false;

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "kv/base/time.h"
+#include "rebalance/placement/monitor_history.h"
 
 namespace decree::rebalance {
 
@@ -25,6 +26,20 @@ class Probation {
     return ends_ ? std::max(*ends_ - now, Duration()) : Duration();
   }
   bool Remembered(Instant now) const { return ends_ && now - *ends_ < kForgivenAfter; }
+
+  // `time_ms` is the replicated time at `now`. Only for one that is remembered.
+  ProbationRecord Save(Instant now, WallMs time_ms) const {
+    const std::int64_t ends_ms = static_cast<std::int64_t>(time_ms) + (ends_.value() - now) / 1ms;
+    return {static_cast<WallMs>(std::max<std::int64_t>(ends_ms, 0)),
+            static_cast<std::uint64_t>(length_ / 1ms)};
+  }
+  // A clock that was set back must not prolong it.
+  void Restore(const ProbationRecord& record, Instant now, WallMs time_ms) {
+    using Millis = std::chrono::milliseconds;
+    length_ = Millis(std::min<std::uint64_t>(record.length_ms, kLongest / 1ms));
+    const auto left_ms = static_cast<std::int64_t>(record.ends_ms - time_ms);
+    ends_ = now + Millis(std::clamp<std::int64_t>(left_ms, -kForgivenAfter / 1ms, length_ / 1ms));
+  }
 
  private:
   std::optional<Instant> ends_;

@@ -1,6 +1,7 @@
 #include "rebalance/monitor/load_tracker.h"
 
 #include <algorithm>
+#include <cmath>
 #include <numeric>
 #include <utility>
 
@@ -27,8 +28,14 @@ double CautiousLoad(double load) {
 }  // namespace
 
 void LoadTracker::OnReport(const NodeReport& report, Instant now) {
+  Node& node = nodes_[report.node.id];
+  if (const NodeProfile old = std::exchange(node.profile, report.profile); old != node.profile) {
+    if (old.millicores != 0 && old.millicores != node.profile.millicores) node.learned = 1;
+    DeriveSpeeds();
+  }
   const std::optional<double> load = report.vitals.load();
   if (!load) return;
+  node.present_load = std::midpoint(node.present_load.value_or(*load), *load);
   double led = 0;
   double applied = 0;
   std::uint64_t roles = 0;
@@ -36,12 +43,11 @@ void LoadTracker::OnReport(const NodeReport& report, Instant now) {
     roles = 1'000'003 * roles + 2 * std::uint64_t{replica.key.shard.value} + 1 + replica.leader;
     // That is much work which the rates do not show, and it ends.
     if (replica.storage.compacted_depth.value_or(replica.split.depth) < replica.split.depth)
-      nodes_[report.node.id].compacted_at = now;
+      node.compacted_at = now;
     if (replica.key.shard == kPlacementShard) continue;
     led += replica.ops_per_s - (replica.vitals ? replica.vitals->direct_reads_per_s : 0);
     applied += replica.vitals ? replica.vitals->writes_per_s : 0;
   }
-  Node& node = nodes_[report.node.id];
   if (std::exchange(node.roles, roles) != roles) {
     node.roles_changed_at = now;
     node.load.Follow(now);
@@ -68,6 +74,7 @@ void LoadTracker::Tick(Instant now) {
   const Duration elapsed = now - std::exchange(window_began_, now);
   for (auto& [id, node] : nodes_) EndWindow(node, elapsed, now);
   if (now - changed_at_ < kLearningTime) ReviseSpeeds(now);
+  DeriveSpeeds();
 }
 
 void LoadTracker::EndWindow(Node& node, Duration elapsed, Instant now) {
@@ -122,25 +129,58 @@ void LoadTracker::ReviseSpeeds(Instant now) {
     // A shard with costly requests makes each of its leaders look slow, so each revision needs
     // evidence for twice as long as the last.
     if (node.suspect_windows >= kMinWindows << std::min(node.revisions, kMaxDoublings)) {
-      node.speed = std::exchange(node.best_measured, 0);
+      node.learned *= std::exchange(node.best_measured, 0) / node.speed;
       node.suspect_windows = 0;
       ++node.revisions;
       revised_at_ = now;
     }
-    if (!node.recent.empty()) fastest = std::max(fastest, node.speed);
+    if (!node.recent.empty()) fastest = std::max(fastest, node.learned);
   }
   for (auto& [id, node] : nodes_) {
-    if (!node.recent.empty()) node.speed = std::max(node.speed / fastest, kMinSpeed);
-    DECREE_CHECK(node.speed > 0 && node.speed <= 1);
+    if (!node.recent.empty()) node.learned = std::max(node.learned / fastest, kMinSpeed);
   }
+}
+
+// The number of CPUs alone says too little, so only a quota makes a node count as weaker.
+void LoadTracker::DeriveSpeeds() {
+  std::uint32_t most = 1;
+  for (const auto& [id, node] : nodes_) most = std::max(most, node.profile.millicores);
+  double fastest = 0;
+  for (auto& [id, node] : nodes_) {
+    const double share = std::max(kMinSpeed, static_cast<double>(node.profile.millicores) / most);
+    const bool weaker = node.profile.has_cpu_quota && share < 1 - kSpeedNoise;
+    node.speed = node.learned * (weaker ? share : 1);
+    if (node.present_load) fastest = std::max(fastest, node.speed);
+  }
+  for (auto& [id, node] : nodes_) {
+    node.speed = std::clamp(node.speed / (fastest > 0 ? fastest : 1), kMinSpeed, 1.0);
+    DECREE_CHECK(node.speed > 0 && node.learned <= 1);
+  }
+}
+
+void LoadTracker::Save(MonitorHistory& history) const {
+  if (!revised_at_) return;
+  for (const auto& [id, node] : nodes_)
+    history.speed_permille[id] = static_cast<std::uint32_t>(std::lround(1000 * node.learned));
+}
+
+void LoadTracker::Restore(const MonitorHistory& history, Instant now) {
+  for (const auto& [id, permille] : history.speed_permille) {
+    nodes_[id].learned = std::clamp(permille / 1000.0, kMinSpeed, 1.0);
+    revised_at_ = now;
+  }
+  DeriveSpeeds();
 }
 
 void LoadTracker::AddTo(ClusterView& view) const {
   const bool learning = window_began_ - changed_at_ < kLearningTime;
+  const auto is_weak = [](const auto& node) { return node.second.speed < 1; };
+  const bool unequal = revised_at_ || std::ranges::any_of(nodes_, is_weak);
   for (const auto& [id, node] : nodes_) {
+    if (unequal) view.node_speeds[id] = node.speed;
+    if (node.present_load) view.present_loads[id] = *node.present_load;
     if (node.recent.empty()) continue;
     view.node_loads[id] = node.load.steady();
-    if (revised_at_) view.node_speeds[id] = node.speed;
     if (node.recent.size() < kRecentWindows) continue;
     std::vector<double>& means = view.worker_loads[id];
     means.resize(node.recent[0].worker_loads.size());

@@ -2,8 +2,8 @@
 //
 // A node's work is the requests that its workers answer plus the writes that it applies, and its
 // speed is work divided by load. That quotient is only rough, because a node with little to do
-// makes smaller batches. So all nodes count as equal until one is saturated while others have time
-// to spare.
+// makes smaller batches. So speeds follow the CPU quotas, and are otherwise equal, until one node
+// is saturated while others have time to spare.
 #pragma once
 
 #include <deque>
@@ -22,6 +22,8 @@ class LoadTracker {
   void OnReport(const NodeReport& report, Instant now);
   void Tick(Instant now);
   void AddTo(ClusterView& view) const;
+  void Save(MonitorHistory& history) const;
+  void Restore(const MonitorHistory& history, Instant now);
 
  private:
   struct Window {  // means of a few seconds
@@ -40,7 +42,10 @@ class LoadTracker {
     SteadyAverage load;
     SteadyAverage work;
     Instant compacted_at;  // when it last reported the compaction after a split
+    std::optional<double> present_load;
 
+    NodeProfile profile;
+    double learned = 1;  // the factor of its speed that its quota does not explain
     double speed = 1;
     int revisions = 0;         // recent ones, of `speed`
     int suspect_windows = 0;   // in a row, in which it was slower than that
@@ -50,6 +55,7 @@ class LoadTracker {
   void EndWindow(Node& node, Duration elapsed, Instant now);
   std::optional<double> SpeedOfBottleneck(const Node& node) const;
   void ReviseSpeeds(Instant now);
+  void DeriveSpeeds();
 
   std::map<NodeId, Node> nodes_;
   Instant window_began_;

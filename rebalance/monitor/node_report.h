@@ -52,8 +52,6 @@ struct DiskVitals {
   DECREE_FIELDS(max_replicas, reserved_bytes)
 };
 
-enum class LatencyKind : std::uint8_t { kSync, kRead, kEventLoop, kMax = kEventLoop };
-
 struct NodeVitals {
   // Typical recent values, of the slowest disk. A kind without recent samples is absent.
   std::map<LatencyKind, std::uint64_t> latencies_us;
@@ -150,6 +148,15 @@ struct HealthReport {
   DECREE_FIELDS(unreachable, late, stalled_disks, damaged, disk_reads_per_s, stopping)
 };
 
+// What a node's options and its machine say about its place. From format level 6 on.
+struct NodeProfile {
+  bool all_shards = false;       // it wants a voter of every shard
+  std::uint32_t millicores = 0;  // that it can use; 0: unknown
+  bool has_cpu_quota = false;    // which sets `millicores`
+  bool operator==(const NodeProfile&) const = default;
+  DECREE_FIELDS(all_shards, millicores, has_cpu_quota)
+};
+
 struct NodeReport {
   NodeRecord node;
   std::vector<DiskReport> disks;
@@ -163,7 +170,8 @@ struct NodeReport {
   NodeSplitReport split = {};      // likewise
   std::vector<LimitUsage> limits;  // for each of kShardLimits; travel in Level4Report
   NodeVitals vitals = {};          // travels in Level5Report
-  HealthReport health = {};        // follows Level5Report
+  HealthReport health = {};        // travels in Level6Report
+  NodeProfile profile = {};        // likewise
   DECREE_FIELDS(node, disks, replicas, map_version, move_share, admin_http, tokens, guarded)
 };
 

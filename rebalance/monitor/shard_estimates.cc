@@ -70,6 +70,8 @@ void ShardEstimates::Estimate(ShardId shard, std::span<const ReplicaReport* cons
         voter->vitals->file_bytes + static_cast<std::uint64_t>(unflushed * load.compression);
     load.disk_bytes = std::max(load.disk_bytes.value_or(0), bytes);
   }
+  // A new placement leader has no averages yet, and must not take replicas for free.
+  if (found == shards_.end()) load.steady_writes_per_s = load.writes_per_s;
   // Growth counts at once, because a target must have the room.
   if (load.disk_bytes && static_cast<double>(*load.disk_bytes) >
                              (1 - kShrinkBand) * static_cast<double>(known.disk_bytes)) {

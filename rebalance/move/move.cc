@@ -353,7 +353,8 @@ Action Situation::AfterDigests(const std::string& digest) const {
   std::set<ReplicaId> caught_up = CaughtUpLearners();
   const auto after = [&] {
     return MembersAfter(move_, config,
-                        {caught_up, {}, {}, view_.replicas_wanted, view_.zones, view_.maintained});
+                        {caught_up, {}, {}, view_.replicas_wanted, view_.zones, view_.maintained,
+                         view_.all_shards});
   };
   if (SealCompletes(after())) return seal;
   for (const auto& [id, status] : view_.others) {
@@ -389,7 +390,8 @@ NextMembers Situation::MembersAfterSeal(const std::set<ReplicaId>& caught_up) co
   const auto after = [&](const std::set<ReplicaId>& dead) {
     return MembersAfter(
         move_, config,
-        {caught_up, dead, leader, view_.replicas_wanted, view_.zones, view_.maintained});
+        {caught_up, dead, leader, view_.replicas_wanted, view_.zones, view_.maintained,
+         view_.all_shards});
   };
   std::set<ReplicaId> dead;
   for (const auto& [id, why] : view_.others_gone) dead.insert(id);

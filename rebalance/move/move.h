@@ -85,6 +85,7 @@ struct MoveView {
   std::uint64_t catch_up_gap = kCatchUpGap;
   NodeZones zones;
   std::set<NodeId> maintained;  // nodes under maintenance
+  std::set<NodeId> all_shards;  // nodes that want a voter of every shard
   // What the shard's other replicas say: which voter can take over, which learners are caught up.
   std::map<ReplicaId, ReplicaStatus> others;
   std::map<ReplicaId, ReplicaStatus> twins;  // of a split

@@ -186,6 +186,7 @@ MoveController::Output MoveController::Poll(const PlacementState& state, Conditi
     if (id == move.target.replica) view_.target_gone = gone;
   }
   disk_bytes_ = conditions.disk_bytes;
+  if (move.shard != kPlacementShard) view_.all_shards = std::move(conditions.all_shards);
   polled_ = ParticipantsOf(state, move);
   std::erase_if(
       polled_, [&](const Participant& one) { return view_.others_gone.contains(one.key.replica); });

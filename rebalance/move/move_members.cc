@@ -36,6 +36,23 @@ bool ExchangeVote(std::vector<consensus::Member>& able, std::size_t votes, const
   return false;
 }
 
+// As there, the last voter that can gives its vote up.
+void GiveVotesToReaders(std::vector<consensus::Member>& able, std::size_t votes,
+                        const MemberFacts& facts) {
+  const std::span voters = std::span(able).first(votes);
+  for (consensus::Member& learner : std::span(able).subspan(votes)) {
+    if (!facts.all_shards.contains(learner.node) || facts.maintained.contains(learner.node))
+      continue;
+    for (std::size_t i = votes; i-- > 0;) {
+      if (facts.all_shards.contains(voters[i].node)) continue;
+      const std::size_t mates = ZoneMates(voters[i], voters, facts.zones);
+      std::swap(voters[i], learner);
+      if (ZoneMates(voters[i], voters, facts.zones) <= mates) break;
+      std::swap(voters[i], learner);
+    }
+  }
+}
+
 }  // namespace
 
 std::size_t LargestZone(const std::vector<consensus::Member>& members, const NodeZones& zones) {
@@ -70,6 +87,7 @@ NextMembers MembersAfter(const MoveRecord& move, const consensus::Config& config
   const std::size_t votes = VotesOf(std::min(wanted, able.size()));
   while (!DECREE_BUG(VOTES_IGNORE_ZONES) && ExchangeVote(able, votes, facts.zones)) {
   }
+  GiveVotesToReaders(able, votes, facts);
   if (votes == 1 && !DECREE_BUG(MAINTENANCE_KEEPS_VOTE)) {
     const auto in_service = std::ranges::find_if(
         able, [&](const auto& member) { return !facts.maintained.contains(member.node); });

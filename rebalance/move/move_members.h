@@ -25,13 +25,14 @@ struct MemberFacts {
   std::uint32_t wanted = 3;       // copies
   NodeZones zones = {};
   std::set<NodeId> maintained = {};  // nodes under maintenance
+  std::set<NodeId> all_shards = {};  // nodes that want a voter of every shard
 };
 
 // The members after `move`: its source is gone; voters stay voters; the target, then the other
 // learners caught up, get votes until the number wanted is reached, or the largest odd one below
 // it. Only a move that sheds a copy leaves fewer voters than there were. Then a learner takes a
-// voter's vote wherever that spreads the voters better over the zones, or the only voter is under
-// maintenance.
+// voter's vote wherever that spreads the voters better over the zones, or no worse if its node
+// wants all shards; or if the only voter is under maintenance.
 NextMembers MembersAfter(const MoveRecord& move, const consensus::Config& config,
                          const MemberFacts& facts);
 

@@ -130,6 +130,7 @@ void Describe(const ApprovePlan& change, DecreeRecord& record) {
 }
 void Describe(const RememberAnswer& /*change*/, DecreeRecord& /*record*/) {}  // never recorded
 void Describe(const SetSplitWaits& /*change*/, DecreeRecord& /*record*/) {}   // likewise
+void Describe(const MonitorHistory& /*change*/, DecreeRecord& /*record*/) {}  // likewise
 void Describe(const NoteTransfer& change, DecreeRecord& record) {
   record.kind = "leader_transfer";
   record.shard = change.shard;
@@ -233,11 +234,11 @@ std::uint32_t PlacementState::PlacementCopies() const {
 }
 
 // A dead node may come back, and counts until somebody drains it.
-std::uint32_t PlacementState::WantedCopies(ShardId shard, NodeId leaving) const {
+std::uint32_t PlacementState::WantedCopies(ShardId shard, const std::set<NodeId>& leaving) const {
   if (shard != kPlacementShard) return settings_.replicas;
-  const auto stay = std::count_if(nodes_.begin(), nodes_.end(), [leaving](const auto& item) {
+  const auto stay = std::count_if(nodes_.begin(), nodes_.end(), [&](const auto& item) {
     const NodeState state = item.second.state;
-    return item.first != leaving && (state == NodeState::kUp || state == NodeState::kDead);
+    return !leaving.contains(item.first) && (state == NodeState::kUp || state == NodeState::kDead);
   });
   return static_cast<std::uint32_t>(std::clamp<std::ptrdiff_t>(stay, 1, PlacementCopies()));
 }
@@ -248,6 +249,9 @@ CommandResult PlacementState::Apply(Slot slot, WallMs time_ms, const PlacementCo
   }
   if (const auto* waits = std::get_if<SetSplitWaits>(&command.change)) {
     return On(*waits, {slot, time_ms});
+  }
+  if (const auto* history = std::get_if<MonitorHistory>(&command.change)) {
+    return On(*history, {slot, time_ms});
   }
   DecreeRecord record;
   record.slot = slot.value;

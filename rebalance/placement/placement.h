@@ -70,6 +70,7 @@ class PlacementState {
   // kImpossible or kConflict if StartSplit would be refused.
   Status CheckSplit(ShardId shard) const;
   const SplitWaits& split_waits() const { return split_waits_; }
+  const MonitorHistory& monitor_history() const { return monitor_history_; }
   bool IsSplitting(ShardId id) const;
   bool IsNextChild(ShardId id) const;  // the id that the next split of its parent creates
   const ShardRecord& placement() const { return placement_; }
@@ -98,11 +99,11 @@ class PlacementState {
   const NodeRecord* Node(NodeId id) const;
   std::optional<Gone> WhyGone(const ReplicaPlace& place) const;  // none: it may answer
   // Copies a shard should have: the setting; the placement group has PlacementCopies, or one on
-  // each node if fewer stay. `leaving`: a node that is counted as if it were being drained.
-  std::uint32_t WantedCopies(ShardId shard, NodeId leaving = {}) const;
+  // each node if fewer stay. `leaving`: nodes that count as if they were being drained.
+  std::uint32_t WantedCopies(ShardId shard, const std::set<NodeId>& leaving = {}) const;
   std::uint32_t PlacementCopies() const;
-  // Why a drain of this node could not end well; empty if it can.
-  std::string DrainProblem(NodeId id) const;
+  // Why a drain of these nodes could not end well; empty if it can.
+  std::string DrainProblem(const std::set<NodeId>& leaving) const;
   // A replica of some shard lives there, or a move is bringing one. `disk` 0: on any of its disks.
   bool HoldsReplicas(NodeId id, Incarnation disk = {}) const;
   const DiskRecord* Disk(const ReplicaPlace& place) const;
@@ -147,6 +148,7 @@ class PlacementState {
   CommandResult On(const Founding& change, const Moment& now);
   CommandResult On(const ChangeLevel5Settings& change, const Moment& now);
   CommandResult On(const SetDiskUse& change, const Moment& now);
+  CommandResult On(const MonitorHistory& change, const Moment& now);
   void PlaceFirstReplicas();
   CommandResult Register(const RegisterNode& change, const Moment& now);
   CommandResult Start(const StartMove& change, ShardRecord& shard, bool approved,
@@ -186,6 +188,7 @@ class PlacementState {
   void TouchDiskUse(NodeId node, std::uint32_t disk);
   void TouchRoots();
   void TouchSplitWaits();
+  void TouchMonitorHistory();
   void TouchNode(NodeId id);
   void TouchShard(ShardId id);
   void TouchMove(MoveId id);
@@ -206,6 +209,7 @@ class PlacementState {
   std::vector<ShardRecord> shards_;
   ShardRanges ranges_;
   SplitWaits split_waits_;
+  MonitorHistory monitor_history_;
   ShardRecord placement_;
   std::map<MoveId, MoveRecord> moves_;
   MoveId last_move_;

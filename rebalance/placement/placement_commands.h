@@ -10,6 +10,7 @@
 #include "consensus/membership.h"
 #include "kv/base/format_level.h"
 #include "kv/base/token_entry.h"
+#include "rebalance/placement/monitor_history.h"
 #include "rebalance/placement/placement_records.h"
 #include "rebalance/placement/split_waits.h"
 
@@ -232,7 +233,7 @@ using PlacementChange =
                  ChangeSettings, PauseMove, Maintain, ApprovePlan, NoteTransfer, RememberAnswer,
                  FollowLog, SetToken, DropToken, BootstrapAtLevel, JoinAtLevel, RaiseFormatLevel,
                  NoteComparison, ChangeLevel3Settings, StartSplit, SetSplitWaits, Founding,
-                 ChangeLevel5Settings, SetDiskUse>;
+                 ChangeLevel5Settings, SetDiskUse, MonitorHistory>;
 struct PlacementCommand {
   NodeId proposer;
   PlacementChange change;

@@ -224,10 +224,10 @@ std::size_t PlacementState::CopiesOf(const ShardRecord& shard) const {
 
 // Every copy of a shard needs a node of its own: those that stay must be as many as its copies, but
 // for those that are too many anyway. A copy that is gone and had no vote needs none.
-std::string PlacementState::DrainProblem(NodeId id) const {
-  const auto stays = [id](const auto& item) {
+std::string PlacementState::DrainProblem(const std::set<NodeId>& leaving) const {
+  const auto stays = [&](const auto& item) {
     const auto& disks = item.second.disks;
-    return item.first != id && item.second.state == NodeState::kUp &&
+    return !leaving.contains(item.first) && item.second.state == NodeState::kUp &&
            std::any_of(disks.begin(), disks.end(),
                        [](const DiskRecord& disk) { return disk.takes_replicas(); });
   };
@@ -236,9 +236,10 @@ std::string PlacementState::DrainProblem(NodeId id) const {
     const ShardRecord& shard = *Shard(shard_id);
     const auto& replicas = shard.entry.replicas;
     const bool here = std::any_of(replicas.begin(), replicas.end(), [&](const ReplicaPlace& place) {
-      return place.node == id && (place.voter || !WhyGone(place));
+      return leaving.contains(place.node) && (place.voter || !WhyGone(place));
     });
-    const std::size_t stay = std::min<std::size_t>(CopiesOf(shard), WantedCopies(shard_id, id));
+    const std::size_t stay =
+        std::min<std::size_t>(CopiesOf(shard), WantedCopies(shard_id, leaving));
     if (!here || stay <= left) return {};
     if (left == 0) return "no other node is up: its copies have nowhere to go";
     if (shard_id == kPlacementShard) {
@@ -294,7 +295,7 @@ CommandResult PlacementState::On(const SetNodeState& change, const Moment& now) 
       return DeclareDead(node, now);
     case NodeState::kDraining: {
       if (node.state == NodeState::kDrained) return Accept(0, "it is drained already");
-      const std::string problem = DrainProblem(change.node);
+      const std::string problem = DrainProblem({change.node});
       if (!problem.empty()) return Refuse(Errc::kImpossible, problem);
       drains_began_[change.node] = now.time_ms;
       // An undrain ends maintenance first, which is right only if that began during the drain.
@@ -336,6 +337,12 @@ CommandResult PlacementState::On(const Maintain& change, const Moment& now) {
   }
   node.maintained_until_ms = change.for_ms == 0 ? 0 : now.time_ms + change.for_ms;
   TouchNode(change.node);
+  return Accept();
+}
+
+CommandResult PlacementState::On(const MonitorHistory& change, const Moment& /*now*/) {
+  monitor_history_ = change;
+  TouchMonitorHistory();
   return Accept();
 }
 

@@ -16,6 +16,7 @@
 //   pt + name             TokenEntry
 //   pv                    the setting move_verify; from level 3 on
 //   pw                    SplitWaits, once there were any; from level 4 on
+//   py                    MonitorHistory, once there was any; from level 6 on
 //   px + shard (4 bytes)  how its replicas differ; from level 2 on
 //   pz                    the setting leader_zones, once it was set; from level 3 on
 //   pd + slot (8 bytes), position (4 bytes)   DecreeRecord
@@ -35,6 +36,7 @@ constexpr char kLeaderZonesRow[] = "pz";
 constexpr char kRootsRow[] = "pr";
 constexpr char kSplitSettingsRow[] = "pl";
 constexpr char kSplitWaitsRow[] = "pw";
+constexpr char kMonitorHistoryRow[] = "py";
 constexpr char kDiskHighMarkRow[] = "ph";
 constexpr char kFollowerReadsRow[] = "pe";
 
@@ -115,6 +117,7 @@ void PlacementState::TouchDiskUse(NodeId node, std::uint32_t disk) {
 }
 void PlacementState::TouchRoots() { changed_.insert(kRootsRow); }
 void PlacementState::TouchSplitWaits() { changed_.insert(kSplitWaitsRow); }
+void PlacementState::TouchMonitorHistory() { changed_.insert(kMonitorHistoryRow); }
 void PlacementState::TouchNode(NodeId id) { changed_.insert(RowKey(id)); }
 void PlacementState::TouchShard(ShardId id) { changed_.insert(RowKey(id)); }
 void PlacementState::TouchMove(MoveId id) { changed_.insert(RowKey(id)); }
@@ -147,6 +150,8 @@ std::optional<std::string> PlacementState::EncodeRow(const std::string& key) con
       return Encode(settings_.split);
     case 'w':
       return Encode(split_waits_);
+    case 'y':
+      return Encode(monitor_history_);
     case 'e':
       return Encode(settings_.follower_reads);
     case 'h':
@@ -204,6 +209,7 @@ bool PlacementState::DecodeRow(const std::string& key, const std::string& value)
   if (key == kLeaderZonesRow) return DecodeInto(settings_.leader_zones, value);
   if (key == kSplitSettingsRow) return DecodeInto(settings_.split, value);
   if (key == kSplitWaitsRow) return DecodeInto(split_waits_, value);
+  if (key == kMonitorHistoryRow) return DecodeInto(monitor_history_, value);
   if (key == kDiskHighMarkRow) {
     settings_.disk_high_percent_is_set = true;
     return DecodeInto(settings_.disk_high_percent, value);

@@ -22,7 +22,8 @@ bool HoldsReplica(const PlanModel& /*model*/, const Step& step) {
   return held && (held->disk != step.from || step.from == step.to);
 }
 
-// A planned move can be sent elsewhere, but must not come to wait for a later one.
+// A planned move can be sent elsewhere, but must not come to wait for a later one, or go where the
+// last one failed.
 bool DisturbsPlannedMove(const PlanModel& /*model*/, const Step& step) {
   if (const ReplicaModel* stays = Staying(step)) {
     if (stays->origin.stuck || step.to->room_promised) return true;
@@ -31,6 +32,9 @@ bool DisturbsPlannedMove(const PlanModel& /*model*/, const Step& step) {
   const ReplicaModel* left = step.shard->Left(*step.to->node);
   const bool redirects = mover && mover->planned();
   const bool exchanges = left && left != mover;
+  if (redirects && step.shard->FailedAt(*step.to)) return true;
+  // The vote would stay where it is, although the earlier move may have been for that.
+  if (exchanges && mover && left->disk && left->voter() != mover->voter()) return true;
   return (redirects && exchanges) || ((redirects || exchanges) && step.room >= Room::kForSwap);
 }
 

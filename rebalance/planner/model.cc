@@ -112,6 +112,8 @@ void ShardModel::Apply(const Step& step, std::size_t decision) {
   const auto mover = std::ranges::find(replicas, step.from, &ReplicaModel::disk);
   DECREE_CHECK(mover != replicas.end() && step.from != step.to);
   ReplicaModel* former = step.to ? FindLeft(*this, step.to->node) : nullptr;
+  // One that is dropped from another disk may have to go: it could be lost or draining.
+  if (former && !former->disk && former->origin.disk != step.to) former = nullptr;
   if (!mover->planned()) mover->origin.decision = decision;
   *mover = {step.to, mover->origin, step.room};
   if (step.to == nullptr) {
@@ -170,7 +172,8 @@ void PlanModel::AddDisks(const NodeRecord& record) {
   NodeModel& node = NodeFor(id);
   node.zone = record.zone;
   node.zone_id = zone_ids_.try_emplace(record.zone, zone_ids_.size()).first->second;
-  node.drains = record.drains() || id == view_.also_draining;
+  node.drains = record.drains() || view_.also_draining.contains(id);
+  node.all_shards = view_.all_shards.contains(id);
   node.speed = view_.SpeedOf(id);
   if (view_.node_loads.contains(id)) node.load = view_.node_loads.at(id);
   const bool alive = ValueOf(view_.alive, id);
@@ -313,7 +316,7 @@ bool PlanModel::RestsFromBalance(const ShardModel& shard) const {
 }
 
 bool PlanModel::IsAskedAbout(const DiskModel& disk) const {
-  return disk.node->id == view_.also_draining || disk.id == view_.also_draining_disk;
+  return view_.also_draining.contains(disk.node->id) || disk.id == view_.also_draining_disk;
 }
 
 void PlanModel::Apply(const PlanAction& action, std::vector<Decision> decisions) {

@@ -31,7 +31,8 @@ struct NodeModel {
   std::size_t zone_id = 0;  // 0: it has none
   std::vector<const DiskModel*> disks;
   bool drains = false;
-  bool open = false;  // some disk of it is
+  bool all_shards = false;  // it wants a voter of every shard, so it takes no share of the data
+  bool open = false;        // some disk of it is
   double speed = 1;
   std::optional<double> load;  // from 0 to 1
   double leaders = 0;          // of numbered shards

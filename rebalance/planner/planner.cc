@@ -11,10 +11,21 @@ namespace {
 
 // The most important first. A transfer costs almost nothing, and cannot worsen the zones or the
 // space. Transfers therefore come before the moves for those goals, which may take hours.
-constexpr std::array<GoalFactory, 12> kGoals = {
-    MakeRepairGoal,     MakeVoteGoal, MakeDrainGoal, MakeDepartureGoal, MakePreferenceGoal,
-    MakeLeaderLoadGoal, MakeZoneGoal, MakeSpaceGoal, MakeLoadGoal,      MakeReplicaCountGoal,
-    MakeBytesGoal,      MakeLeaderCountGoal};
+constexpr std::array<GoalFactory, 13> kGoals = {
+    MakeRepairGoal,
+    MakeVoteGoal,
+    MakeDrainGoal,
+    MakeDepartureGoal,
+    MakePreferenceGoal,
+    MakeLeaderLoadGoal,
+    MakeZoneGoal,
+    MakeSpaceGoal,
+    MakeAllShardsGoal,
+    MakeLoadGoal,
+    MakeReplicaCountGoal,
+    MakeBytesGoal,
+    MakeLeaderCountGoal,
+};
 
 double SpreadOf(const PlanModel& model) {
   double low = 0;
@@ -22,7 +33,7 @@ double SpreadOf(const PlanModel& model) {
   double sum = 0;
   double disks = 0;
   for (const DiskModel& disk : model.disks()) {
-    if (!disk.has_share()) continue;
+    if (!disk.has_share() || disk.node->all_shards) continue;
     const double level = static_cast<double>(disk.replicas) / disk.weight;
     low = disks > 0 ? std::min(low, level) : level;
     high = std::max(high, level);
@@ -35,7 +46,8 @@ double SpreadOf(const PlanModel& model) {
 }  // namespace
 
 std::string_view NameOf(Goal goal) {
-  constexpr std::array kNames = {"replicas", "zones", "space", "leaders", "load", "balance"};
+  constexpr std::array kNames = {"replicas", "zones", "space", "all_shards",
+                                 "leaders", "load", "balance"};
   return kNames.at(static_cast<std::size_t>(goal));
 }
 

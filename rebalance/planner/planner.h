@@ -23,6 +23,7 @@ enum class Goal : std::uint8_t {
   kReplicas,  // every group has its replicas, and draining nodes and disks are empty
   kZones,     // the replicas of a group are in different zones
   kSpace,     // no disk is above the high mark while another has room
+  kAllShards,  // nodes that ask for it have a voter of every shard
   kLeaders,   // leaders are on healthy, preferred nodes
   kLoad,      // no node is near saturation while another has time to spare
   kBalance,   // replica counts, bytes and leaders are near their means
@@ -118,5 +119,7 @@ double Spread(const ClusterView& view);
 std::uint64_t NumberOf(const Plan& plan);
 // Why not every copy on `view.also_draining` or `also_draining_disk` could go elsewhere, or empty.
 std::string DrainObstacle(const ClusterView& view);
+// For each node of `view.all_shards` that cannot get all its voters: which it lacks, and why.
+std::map<NodeId, std::string> UnmetAllShards(const ClusterView& view);
 
 }  // namespace decree::rebalance

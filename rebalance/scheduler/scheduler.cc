@@ -27,6 +27,12 @@ constexpr Duration kPlacedFor = 10min;
 // So that leaderships are spread in a quarter of a minute, however many shards there are.
 int TransfersATime(std::size_t shards) { return std::max(4, static_cast<int>(shards / 16)); }
 
+// A node's load must show what one step has cost before it gets the next.
+std::ptrdiff_t LeadersPerStep(const PlacementState& state) {
+  constexpr std::ptrdiff_t kSteps = 4;  // for a whole share
+  return 1 + (std::ssize(state.shards()) - 1) / (kSteps * std::ssize(state.Members()));
+}
+
 // The cost of a plan grows with the shards. A request, a decree or a fault ends the wait early.
 Duration IdleReplanInterval(const PlacementState& state) {
   return std::clamp<Duration>(30ms * std::ssize(state.shards()), 10s, 60s);
@@ -129,12 +135,14 @@ std::vector<PlannedTransfer> Scheduler::ChooseTransfers(const PlacementState& st
   std::erase_if(transferred_,
                 [now](const auto& last) { return now - last.second >= kLeaderStays; });
   const int most = TransfersATime(state.shards().size());
+  const std::ptrdiff_t step = LeadersPerStep(state);
   std::vector<PlannedTransfer> chosen;
   for (const PlannedTransfer& transfer : plan.transfers) {
     const bool load = transfer.cause == TransferCause::kLoad;
     const bool leaves = transfer.cause == TransferCause::kLeaves;
     if (!leaves && !state.settings().rebalance) continue;
     if (load && (!settled || transferred_.contains(transfer.shard))) continue;
+    if (load && std::ranges::count(chosen, transfer.to, &PlannedTransfer::to) >= step) continue;
     const bool urgent =
         transfer.cause == TransferCause::kHealth || transfer.cause == TransferCause::kFar;
     const auto failed = failed_targets_.find(transfer.to);

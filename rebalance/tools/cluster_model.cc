@@ -23,6 +23,14 @@ std::map<Incarnation, double> ClusterTruth::UsedBytes() const {
   return used;
 }
 
+std::set<NodeId> ClusterTruth::AllShardsNodes() const {
+  std::set<NodeId> found;
+  for (const auto& [id, node] : nodes) {
+    if (node.profile.all_shards) found.insert(id);
+  }
+  return found;
+}
+
 std::map<NodeId, std::vector<double>> ClusterTruth::WorkerLoads() const {
   constexpr double kFollowerCost = 0.25;
   std::map<NodeId, std::vector<double>> loads;
@@ -82,7 +90,7 @@ void ClusterModel::Step(Duration elapsed) {
   Schedule();
 }
 
-// Moves end in any order. One fails if its target is down, or has no room by now.
+// Moves end in any order. One fails if its target is down, cut off or has no room by now.
 void ClusterModel::EndMoves() {
   for (const MoveRecord* active : truth.state.ActiveMoves()) {
     if (random_.Chance(0.3)) continue;
@@ -94,6 +102,7 @@ void ClusterModel::EndMoves() {
       const auto limit =
           static_cast<double>(capacity - CappedHeadroom(capacity, kSnapshotHeadroomPercent));
       fails = fails || truth.nodes.at(move.target.node).down ||
+              truth.IsCut(shard.leader, move.target.node) ||
               truth.UsedBytes()[move.target.disk] + shard.disk_bytes() > limit;
       if (!fails) counts_.bytes += shard.disk_bytes();
     }
@@ -101,7 +110,7 @@ void ClusterModel::EndMoves() {
       Apply(AdvanceMove{move.id, Stage::kRolledBack, "the target failed"});
       continue;
     }
-    for (AdvanceMove& advance : RemainingStages(truth.state, move)) {
+    for (AdvanceMove& advance : RemainingStages(truth.state, move, truth.AllShardsNodes())) {
       const CommandResult result = Apply(std::move(advance));
       DECREE_CHECK_MSG(result.code == Errc::kOk, result.detail);
     }
@@ -152,6 +161,10 @@ std::map<NodeId, NodeReport> ClusterModel::Reports(Duration elapsed) {
     NodeReport& report = reports[id];
     report.node = node.record;
     report.split.workers = node.workers;
+    report.profile = node.profile;
+    for (const NodeId peer : truth.cut_link) {
+      if (truth.IsCut(id, peer)) report.health.unreachable.push_back(peer);
+    }
     for (const DiskRecord& disk : node.record.disks) {
       const auto bytes = static_cast<std::uint64_t>(used[disk.incarnation]);
       report.disks.push_back(

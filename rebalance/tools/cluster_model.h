@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 
 #include "kv/base/random.h"
 #include "rebalance/monitor/cluster_monitor.h"
@@ -16,6 +17,7 @@ struct ModelledNode {
   std::uint32_t workers = 1;
   Duration sync = 1ms;
   bool down = false;
+  NodeProfile profile;
 };
 
 struct ModelledShard {
@@ -33,7 +35,12 @@ struct ClusterTruth {
   std::map<NodeId, ModelledNode> nodes;
   std::map<ShardId, ModelledShard> shards;  // the placement group too
   std::map<Incarnation, double> foreign_bytes;
+  std::set<NodeId> cut_link;  // its two ends, or empty
 
+  bool IsCut(NodeId a, NodeId b) const {
+    return a != b && cut_link.contains(a) && cut_link.contains(b);
+  }
+  std::set<NodeId> AllShardsNodes() const;
   // Foreign files, replicas, and a reserve of the size of the largest one, up to 1 GiB.
   std::map<Incarnation, double> UsedBytes() const;
   std::map<NodeId, std::vector<double>> WorkerLoads() const;  // above 1 if overloaded

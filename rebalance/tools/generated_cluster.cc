@@ -11,7 +11,7 @@ namespace {
 
 class Trial {
  public:
-  explicit Trial(std::uint64_t seed) : random_(seed), model_(DrawFounding(), seed) {
+  explicit Trial(std::uint64_t seed) : seed_(seed), random_(seed), model_(DrawFounding(), seed) {
     for (auto& [id, node] : model_.truth.nodes) DrawSpeed(node);
     DrawShards();
     ChangeLevel5Settings settings;
@@ -150,11 +150,29 @@ class Trial {
     model_.rollback_chance = 0.05;
     for (int step = 0; step < kSteps; ++step) {
       if (random_.Chance(0.08)) DrawEvent();
+      if (step == kSteps / 3 && seed_ % 8 == 0) AskForAllShards();
+      if (step == kSteps / 2 && seed_ % 12 == 0) CutLink();
       if (flapping != nullptr) flapping->down = step % 12 < 5;
       Grow(std::pow(4.0, 1.0 / kSteps));
-      model_.Step(flapping != nullptr && flapping->down ? 1s : 5s);
+      // The monitor believes in a cut link only after some seconds of reports without a gap.
+      const bool briefly =
+          (flapping != nullptr && flapping->down) || !model_.truth.cut_link.empty();
+      model_.Step(briefly ? 1s : 5s);
     }
     model_.rollback_chance = 0;
+    if (model_.truth.cut_link.empty()) return;
+    if (random_.Chance(0.3)) model_.truth.cut_link.clear();
+    for (int second = 0; second < 10; ++second) model_.Step(1s);
+  }
+
+  void AskForAllShards() {
+    for (auto left = random_.Between(1, 4); left > 0; --left) AnyNode().profile.all_shards = true;
+  }
+
+  // In a smaller cluster, its ends could count as cut off from most nodes.
+  void CutLink() {
+    if (model_.truth.nodes.size() < 5) return;
+    while (model_.truth.cut_link.size() < 2) model_.truth.cut_link.insert(AnyNode().record.id);
   }
 
   // Settled: no move for longer than any probation, rest or delay, and within six hours.
@@ -169,6 +187,7 @@ class Trial {
     return true;
   }
 
+  const std::uint64_t seed_;
   Random random_;
   const double disk_bytes_ = std::exp2(Uniform(28, 40));
   const double inequality_ = random_.Chance(0.3) ? 1 : Uniform(1, 3);

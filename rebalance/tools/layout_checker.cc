@@ -1,6 +1,7 @@
 #include "rebalance/tools/layout_checker.h"
 
 #include <algorithm>
+#include <cmath>
 #include <set>
 #include <vector>
 
@@ -40,12 +41,13 @@ class LayoutChecker {
     for (std::size_t shard = 0; shard < places_.size(); ++shard) {
       const std::string name = "shard " + ToString(truth_.state.shards()[shard].id) + ": ";
       if (const char* fault = FaultOfLeader(shard)) return name + fault;
+      if (const char* fault = FaultOfVotes(shard)) return name + fault;
       for (const std::size_t from : places_[shard]) {
         for (std::size_t to = 0; to < disks_.size(); ++to) {
           const char* fault = FaultOf(shard, from, to);
           if (fault == nullptr) continue;
           return name + fault + ", from node " + ToString(disks_[from].node->id) + " to node " +
-                 ToString(disks_[to].node->id);
+                 ToString(disks_[to].node->id) + DescribeLoads();
         }
       }
     }
@@ -84,6 +86,13 @@ class LayoutChecker {
     double replicas = 0;
     double used() const { return foreign + data + reserve; }
   };
+
+  std::string DescribeLoads() const {
+    std::string text = "; loads in percent:";
+    for (const auto& [id, loads] : loads_)
+      text += " " + std::to_string(std::lround(100 * loads.front()));
+    return text;
+  }
 
   void Measure() {
     for (Disk& disk : disks_) disk.data = disk.reserve = disk.replicas = 0;
@@ -133,7 +142,9 @@ class LayoutChecker {
     const auto allows = [&](std::size_t i) {
       return i == from || (disks_[i].up && disks_[i].node != disks_[to].node);
     };
-    return from != to && disks_[to].stays && std::ranges::all_of(places_[shard], allows);
+    const NodeId leader = truth_.shards.at(truth_.state.shards()[shard].id).leader;
+    return from != to && disks_[to].stays && !truth_.IsCut(leader, disks_[to].node->id) &&
+           std::ranges::all_of(places_[shard], allows);
   }
 
   bool MayGoOptionally(std::size_t shard, std::size_t from, std::size_t to) const {
@@ -155,9 +166,21 @@ class LayoutChecker {
     if (OthersInZone(shard, from, to) < OthersInZone(shard, from, from))
       return "a move would separate zones";
     if (relieves) return "a move would relieve a disk";
-    return MayGoOptionally(shard, from, to) && IsFarFromEven(shard, from, to)
-               ? "a move would balance"
-               : nullptr;
+    if (!MayGoOptionally(shard, from, to) || !MayLeadAsWell(to, from)) return nullptr;
+    if (WantsAllShards(to) != WantsAllShards(from))
+      return WantsAllShards(to) ? "a node with all_shards could have it" : nullptr;
+    return IsFarFromEven(shard, from, to) ? "a move would balance" : nullptr;
+  }
+
+  bool WantsAllShards(std::size_t disk) const {
+    return truth_.nodes.at(disks_[disk].node->id).profile.all_shards;
+  }
+  // A shard keeps its last voter that is fit to lead. With more replicas, that rarely decides.
+  bool MayLeadAsWell(std::size_t to, std::size_t from) const {
+    const NodeId target = disks_[to].node->id;
+    const bool unfit = truth_.cut_link.contains(target) ||
+                       truth_.nodes.at(target).sync > truth_.nodes.at(disks_[from].node->id).sync;
+    return !unfit || truth_.state.settings().replicas > 2;
   }
 
   // A disk cannot take a snapshot beyond 94 %, and replicas of about equal size gain nothing.
@@ -174,14 +197,15 @@ class LayoutChecker {
   }
 
   // Even after receiving it four times over, the target would have less than half of the source's
-  // replicas and bytes. Load is the earlier goal, so a leader may have to stay, and a busy node
-  // takes no more.
+  // replicas and bytes. Load is the earlier goal, so a leader may have to stay, and a node that is
+  // busy, or busier than the source, takes no more.
   bool IsFarFromEven(std::size_t shard, std::size_t from, std::size_t to) const {
     const Disk& source = disks_[from];
     const Disk& target = disks_[to];
+    const double load = loads_.at(target.node->id).front();
     const double half = target.capacity / source.capacity / 2;
     return truth_.shards.at(truth_.state.shards()[shard].id).leader != source.node->id &&
-           loads_.at(target.node->id).front() < kBusyLoad && source.replicas > 4 &&
+           load < kBusyLoad && load <= loads_.at(source.node->id).front() && source.replicas > 4 &&
            target.replicas + 4 < half * source.replicas &&
            target.data + 4 * sizes_[shard] < half * source.data;
   }
@@ -209,12 +233,29 @@ class LayoutChecker {
       if (!disks_[i].stays || disks_[i].used() >= disks_[i].capacity ||
           !std::ranges::find(record.entry.replicas, id, &ReplicaPlace::node)->voter)
         continue;
+      if (truth_.cut_link.contains(id)) continue;  // leaders avoid it
       if (leader.sync > 20 * node.sync) return "a slow node leads";
       const double load_after = loads_.at(id).front() + modelled.ops_per_s / node.max_ops_per_s;
       if (CanShedLoad(modelled.leader) && load_after < kBusyLoad && node.sync <= leader.sync)
         return "an overloaded node leads";
     }
     return nullptr;
+  }
+
+  // Only where no zone, and no node that is down or leaving, could be the reason.
+  const char* FaultOfVotes(std::size_t shard) const {
+    const auto is_plain = [&](std::size_t i) {
+      return disks_[i].stays && disks_[i].node->zone.empty();
+    };
+    if (!std::ranges::all_of(places_[shard], is_plain)) return nullptr;
+    bool lacks = false;
+    bool spare = false;
+    for (const ReplicaPlace& place : truth_.state.shards()[shard].entry.replicas) {
+      const bool wants = truth_.nodes.at(place.node).profile.all_shards;
+      lacks = lacks || (wants && !place.voter);
+      spare = spare || (!wants && place.voter);
+    }
+    return lacks && spare ? "a node with all_shards could vote" : nullptr;
   }
 
   std::vector<Places> Successors() const {

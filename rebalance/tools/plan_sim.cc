@@ -61,12 +61,14 @@ std::uint64_t LeastBytes(std::vector<std::uint64_t> sizes, std::size_t count) {
 
 }  // namespace
 
-consensus::Config MembersAfter(const PlacementState& state, const MoveRecord& move) {
+consensus::Config MembersAfter(const PlacementState& state, const MoveRecord& move,
+                               const std::set<NodeId>& all_shards) {
   consensus::Config config;
   const ShardEntry& entry = state.Shard(move.shard)->entry;
   MemberFacts facts;
   facts.wanted = state.WantedCopies(move.shard);
   facts.zones = ZonesOf(state);
+  if (move.shard != kPlacementShard) facts.all_shards = all_shards;
   facts.caught_up.insert(move.target.replica);
   for (const ReplicaPlace& place : entry.replicas) {
     (place.voter ? config.voters : config.learners).push_back({place.replica, place.node});
@@ -79,7 +81,8 @@ consensus::Config MembersAfter(const PlacementState& state, const MoveRecord& mo
   return config;
 }
 
-std::vector<AdvanceMove> RemainingStages(const PlacementState& state, MoveRecord move) {
+std::vector<AdvanceMove> RemainingStages(const PlacementState& state, MoveRecord move,
+                                         const std::set<NodeId>& all_shards) {
   const auto config_of = [&](const std::vector<ReplicaPlace>& places) {
     consensus::Config config;
     config.epoch = move.epoch.Next();
@@ -97,7 +100,7 @@ std::vector<AdvanceMove> RemainingStages(const PlacementState& state, MoveRecord
     AdvanceMove& advance = stages.emplace_back(AdvanceMove{move.id, stage});
     if (stage != Stage::kPublish) continue;
     advance.members = move.splits() ? config_of(state.Shard(move.shard)->entry.replicas)
-                                    : MembersAfter(state, move);
+                                    : MembersAfter(state, move, all_shards);
     if (move.splits()) *advance.child = config_of(move.split->twins);
   }
   return stages;

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -37,9 +38,11 @@ struct SettleReport {
 
 // The shard's members once the move has ended, as its Seal would name them: fill-ups stay learners
 // until they make an odd number of voters.
-consensus::Config MembersAfter(const PlacementState& state, const MoveRecord& move);
+consensus::Config MembersAfter(const PlacementState& state, const MoveRecord& move,
+                               const std::set<NodeId>& all_shards = {});
 // The commands that carry a move or split to its end.
-std::vector<AdvanceMove> RemainingStages(const PlacementState& state, MoveRecord move);
+std::vector<AdvanceMove> RemainingStages(const PlacementState& state, MoveRecord move,
+                                         const std::set<NodeId>& all_shards = {});
 
 class PlanSim {
  public:

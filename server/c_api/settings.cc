@@ -98,6 +98,7 @@ constexpr Setting kSettings[] = {
     {"memory_bytes", ParseMemory},
     {"name", ParseField<&NodeOptions::name>},
     {"zone", ParseField<&NodeOptions::zone>},
+    {"all_shards", ParseField<&NodeOptions::all_shards>},
     {"listen", ParseField<&NodeOptions::listen>},
     {"advertise", ParseField<&NodeOptions::advertise>},
     {"http", ParseField<&NodeOptions::http>},

@@ -290,6 +290,7 @@ Result<DaemonConfig> ToConfig(const Settings& settings) {
   std::uint32_t workers = 0;
   for (const Status& status :
        {SetSwitch(settings, "insecure", &server.insecure),
+        SetSwitch(settings, "all-shards", &server.all_shards),
         SetOnOff(settings, "leases", &server.consensus.leases),
         SetMillis(settings, "heartbeat-ms", &server.consensus.heartbeat),
         SetMillis(settings, "election-min-ms", &server.consensus.election_min),

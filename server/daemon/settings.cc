@@ -83,6 +83,8 @@ constexpr Setting kSettings[] = {
     {"name", kText, "", "NAME", "Node", "Display name of this node. Defaults to node-<id>."},
     {"zone", kText, "", "ZONE", "Node",
      "Failure zone of this node. The replicas of a shard are spread across zones."},
+    {"all-shards", kSwitch, "false", "", "Node",
+     "Keep a voter of every shard on this node, so that it can answer all reads itself."},
     {"tls-cert", kText, "", "FILE", "Security",
      "Certificate of this node. All ports then require TLS."},
     {"tls-key", kText, "", "FILE", "Security", "Private key for --tls-cert."},

@@ -44,6 +44,7 @@ net::ServerOptions ToServerOptions(NodeOptions options) {
   if (options.format_level != 0) server.format_level = options.format_level;
   server.name = std::move(options.name);
   server.zone = std::move(options.zone);
+  server.all_shards = options.all_shards;
   server.workers = options.workers;
   server.memory_bytes = options.memory_bytes;
   const NodeOptions defaults;

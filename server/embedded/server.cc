@@ -14,6 +14,7 @@
 #include "kv/fs/file_limit.h"
 #include "server/net/acceptor.h"
 #include "server/net/auth/guard.h"
+#include "server/net/cpu_limit.h"
 #include "server/net/http/handlers/metrics_page.h"
 #include "server/net/http/http_listener.h"
 #include "server/net/recent_log.h"
@@ -368,6 +369,11 @@ Status Server::Impl::MakeCore() {
   node::NodeConfig config;
   config.name = options.name;
   config.zone = options.zone;
+  config.all_shards = options.all_shards;
+  config.cpu_limit = [] {
+    const std::optional<double> quota = ReadCpuQuota();
+    return node::CpuLimit{quota.value_or(static_cast<double>(UsableCpus())), quota.has_value()};
+  };
   config.advertise_rpc = advertise;
   config.advertise_http = advertise_http;
   config.advertise_admin_http = advertise_admin_http;

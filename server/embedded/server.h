@@ -34,6 +34,7 @@ struct ServerOptions {
   Duration join_timeout{0};  // after which a node that nobody takes in gives up; zero: never
   std::string name;
   std::string zone;
+  bool all_shards = false;
   std::uint32_t shards = 64;   // new cluster only
   std::uint32_t replicas = 3;  // new cluster only
   std::uint32_t bootstrap_expect = 0;

@@ -3,6 +3,7 @@
 #include <sched.h>
 
 #include <algorithm>
+#include <cmath>
 #include <cstdint>
 #include <fstream>
 #include <thread>
@@ -13,7 +14,7 @@ namespace decree::net {
 namespace {
 
 // Without a limit, the quota is "max" in version 2 and -1 in version 1.
-std::optional<std::size_t> ReadQuotaOfCgroup(const std::filesystem::path& directory) {
+std::optional<double> ReadQuotaOfCgroup(const std::filesystem::path& directory) {
   std::int64_t quota_us = 0;
   std::int64_t period_us = 0;
   if (std::ifstream v2(directory / "cpu.max"); v2) {
@@ -23,7 +24,7 @@ std::optional<std::size_t> ReadQuotaOfCgroup(const std::filesystem::path& direct
     std::ifstream(directory / "cpu.cfs_period_us") >> period_us;
   }
   if (quota_us <= 0 || period_us <= 0) return std::nullopt;
-  return static_cast<std::size_t>((quota_us - 1) / period_us + 1);
+  return static_cast<double>(quota_us) / static_cast<double>(period_us);
 }
 
 std::size_t CpusInAffinityMask() {
@@ -35,10 +36,10 @@ std::size_t CpusInAffinityMask() {
 
 }  // namespace
 
-std::optional<std::size_t> ReadCpuQuota(const std::string& root) {
-  std::optional<std::size_t> lowest;
+std::optional<double> ReadCpuQuota(const std::string& root) {
+  std::optional<double> lowest;
   for (const std::filesystem::path& directory : CgroupDirectories("cpu", root)) {
-    const std::optional<std::size_t> quota = ReadQuotaOfCgroup(directory);
+    const std::optional<double> quota = ReadQuotaOfCgroup(directory);
     if (quota && (!lowest || *quota < *lowest)) lowest = quota;
   }
   return lowest;
@@ -46,7 +47,8 @@ std::optional<std::size_t> ReadCpuQuota(const std::string& root) {
 
 std::size_t UsableCpus(const std::string& root) {
   const std::size_t cpus = std::max<std::size_t>(1, CpusInAffinityMask());
-  return std::min(cpus, ReadCpuQuota(root).value_or(cpus));
+  const std::optional<double> quota = ReadCpuQuota(root);
+  return quota ? std::min(cpus, static_cast<std::size_t>(std::ceil(*quota))) : cpus;
 }
 
 }  // namespace decree::net

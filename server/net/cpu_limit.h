@@ -7,11 +7,11 @@
 
 namespace decree::net {
 
-// The lowest CPU quota of this cgroup and its ancestors, rounded up to whole CPUs. `root` is
+// The lowest CPU quota of this cgroup and its ancestors, in CPUs. `root` is
 // prepended to all paths, and is empty outside tests.
-std::optional<std::size_t> ReadCpuQuota(const std::string& root = {});
+std::optional<double> ReadCpuQuota(const std::string& root = {});
 
-// The CPUs in the calling thread's affinity mask, capped by the quota. At least one.
+// The CPUs in the calling thread's affinity mask, capped by the quota, rounded up. At least one.
 std::size_t UsableCpus(const std::string& root = {});
 
 }  // namespace decree::net

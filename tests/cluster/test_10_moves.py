@@ -95,3 +95,22 @@ def _state(asked, node):
         if one["id"] == node.id:
             return one["state"]
     return "unknown"
+
+
+def test_a_node_with_all_shards_fills_and_two_nodes_drain_together(cluster):
+    cluster.of(3, 4)
+    cluster.join()
+    reader = cluster.join("--all-shards")
+
+    def holders():
+        return [{r["node"] for r in shard["replicas"] if r["role"] == "voter"}
+                for shard in cluster.shards()]
+
+    wait_until("it has every shard", lambda: all(reader.id in nodes for nodes in holders()), 60)
+    refused = cluster.cli("node", "drain", "2", "3", "4")
+    expect(refused.returncode != 0 and b"add a node" in refused.stderr, f"{refused}")
+    expect(cluster.cli("node", "drain", "2", "3", "--for", "1m").returncode != 0, "--for")
+    done = cluster.cli("node", "drain", "2", "node-3", "--wait")
+    expect(done.stdout == b"nodes 2, 3 are draining\nnode 2 is drained\nnode 3 is drained\n",
+           f"{done}")
+    expect(holders() == [{1, 4, reader.id}] * 4, f"{holders()}")

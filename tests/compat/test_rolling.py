@@ -60,3 +60,27 @@ def test_upgrade_and_downgrade_under_load_with_moves(cluster):
             _roll(cluster, program, load)
             sample.expect_unchanged(first)
     load.expect_all_read_back()
+
+
+def test_an_upgrade_alone_moves_no_data(cluster):
+    release.start_nodes_with(cluster, release.DAEMON)
+    first = cluster.of(5, 16)[0]
+    release.Sample(first)
+
+    def planned():
+        answer = first.call("POST", "/v1/admin/plan?timeout=20s", "{}", timeout=30)
+        expect(answer.status == 200, f"no plan: {answer}")
+        return json.loads(answer.body)["moves"]
+
+    wait_until("the moves end", lambda: not planned() and
+               not first.get_json("/v1/admin/cluster")["moves_active"], 90)
+    moves = len(first.get_json("/v1/admin/moves")["moves"])
+    for node in cluster.nodes:
+        node.terminate()
+        node.program = cluster.program("decreed")
+        node.start()
+        cluster.wait_healthy()
+    release.run_cli(cluster, "upgrade", "finalize")
+    cluster.wait_healthy()
+    expect(not planned(), f"moves are planned: {planned()}")
+    expect(len(first.get_json("/v1/admin/moves")["moves"]) == moves, "a move has started")

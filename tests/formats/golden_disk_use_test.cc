@@ -68,5 +68,20 @@ TEST(GoldenReportTest, HealthTravelsFromLevel6) {
       << kAdvice;
 }
 
+TEST(GoldenPlannerTest, Level6AddsProfilesAndTheMonitorsHistory) {
+  using namespace rebalance;
+  node::ReportChanges changes;
+  changes.report.profile = {true, 350, true};
+  const MonitorHistory history{{{NodeId{2}, 400}},
+                               {{NodeId{3}, {{900, 30'000}, true, 2, SlowCause::kStall}}},
+                               {{Incarnation{4}, {901, 60'000}}},
+                               {{{NodeId{1}, NodeId{2}}, {902, 30'000}}}};
+  const GoldenFile::Lines lines{{"Report", Encode(ToLevel3(changes, kFormatLevel6))},
+                                {"MonitorHistory", Encode(PlacementChange(history))}};
+  EXPECT_EQ(GoldenFile("planner.txt", kSixthRelease).All(lines), lines) << kUpgradeAdvice;
+  EXPECT_EQ(FromLevel3(Decode<node::Level3Report>(lines[0].second).value()).report.profile,
+            changes.report.profile);
+}
+
 }  // namespace
 }  // namespace decree::formats

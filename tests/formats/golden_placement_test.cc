@@ -93,7 +93,8 @@ TEST(GoldenPlacementTest, CommandsSayWhatTheySaid) {
   constexpr std::size_t kOfLevel3 = 2;  // in golden_level_3_test.cc
   constexpr std::size_t kOfLevel4 = 1;  // in golden_level_4_test.cc
   constexpr std::size_t kOfLevel5 = 3;  // in golden_founding_test.cc and golden_disk_use_test.cc
-  EXPECT_EQ(changes.size() + kOfLevel2 + kOfLevel3 + kOfLevel4 + kOfLevel5,
+  constexpr std::size_t kOfLevel6 = 1;  // in golden_disk_use_test.cc
+  EXPECT_EQ(changes.size() + kOfLevel2 + kOfLevel3 + kOfLevel4 + kOfLevel5 + kOfLevel6,
             std::variant_size_v<PlacementChange>)
       << "a command is not recorded";
   for (const auto& [name, change] : changes) {

@@ -48,7 +48,7 @@ bool TooLarge(const PlacementCommand& command) {
 void CheckAnswers(const PlacementState& state) {
   DECREE_CHECK(DecodesOrRefuses<ShardMap>(Encode(state.Map())).has_value());
   for (const auto& [id, node] : state.nodes()) {
-    state.DrainProblem(id);
+    state.DrainProblem({id});
     state.HoldsReplicas(id);
   }
   for (const rebalance::MoveRecord* move : state.ActiveMoves()) {

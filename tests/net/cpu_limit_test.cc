@@ -27,9 +27,9 @@ TEST_F(CpuLimitTest, TheLowestQuotaOfAVersion2CgroupAndItsAncestorsCounts) {
   Write("cg/a/b/cpu.max", "max 100000\n");
   EXPECT_EQ(ReadCpuQuota(root_.path()), std::nullopt);
   Write("cg/a/b/cpu.max", "350000 100000\n");
-  EXPECT_EQ(ReadCpuQuota(root_.path()), 4U);
+  EXPECT_EQ(ReadCpuQuota(root_.path()), 3.5);
   Write("cg/a/cpu.max", "5000 50000\n");
-  EXPECT_EQ(ReadCpuQuota(root_.path()), 1U);
+  EXPECT_EQ(ReadCpuQuota(root_.path()), 0.1);
   EXPECT_EQ(UsableCpus(root_.path()), 1U);
 }
 
@@ -42,7 +42,7 @@ TEST_F(CpuLimitTest, AContainerSeesItsVersion1QuotaAtTheMountPoint) {
   Write("cg/cpu/cpu.cfs_quota_us", "-1\n");
   EXPECT_EQ(ReadCpuQuota(root_.path()), std::nullopt);
   Write("cg/cpu/cpu.cfs_quota_us", "600000\n");
-  EXPECT_EQ(ReadCpuQuota(root_.path()), 6U);
+  EXPECT_EQ(ReadCpuQuota(root_.path()), 6.0);
 }
 
 }  // namespace

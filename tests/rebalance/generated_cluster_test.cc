@@ -38,6 +38,10 @@ TEST(GeneratedClusterTest, LoadsNearAThresholdMoveNothingLateOrInCircles) {
   }
 }
 
+TEST(GeneratedClusterTest, ALearnerDoesNotMoveInPlaceOfAVoter) {
+  EXPECT_EQ(RunGeneratedCluster(1044, 5min).fault.value_or(""), "");
+}
+
 TEST(GeneratedClusterTest, ASwapEndsAlthoughItsSecondHalfOnceFailed) {
   EXPECT_EQ(RunGeneratedCluster(6758, 5min).fault.value_or(""), "");
 }

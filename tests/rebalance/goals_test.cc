@@ -64,7 +64,7 @@ TEST(GoalsTest, ASwapRelievesADiskWhereNoMoveFits) {
 
 TEST(GoalsTest, ADrainGoesByBytesOnDiskAndOpenFiles) {
   GoalCluster cluster(32, 3, 4);
-  cluster.Look().also_draining = NodeId{4};
+  cluster.Look().also_draining = {NodeId{4}};
   for (auto& [id, load] : cluster.view.loads) load.bytes = 20 * kPercentOfDisk;
   EXPECT_THAT(DrainObstacle(cluster.Look()), testing::HasSubstr("too full"));
   for (auto& [id, load] : cluster.view.loads) load.disk_bytes = kPercentOfDisk;

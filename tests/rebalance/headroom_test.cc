@@ -68,7 +68,7 @@ TEST_F(HeadroomTest, MissingReplicasGoAboveTheMarkButLeaveTheReserve) {
 
 TEST_F(HeadroomTest, ARepairGoesAboveTheMarkOnlyIfItMustAndADrainNever) {
   AddFourthNode(8);
-  view.also_draining = NodeId{3};
+  view.also_draining = {NodeId{3}};
   EXPECT_EQ(MovesTo(4), 0);
   view.also_draining = {};
   view.alive[{3}] = false;

@@ -76,6 +76,44 @@ TEST(LoadTrackerTest, ANodeThatFollowingSaturatesLosesReplicas) {
   }
 }
 
+TEST(LoadTrackerTest, ASpeedSurvivesAChangeOfThePlacementLeader) {
+  BusyCluster cluster(4, 32, 12'000);
+  cluster.truth.nodes[{4}].max_ops_per_s = 1'500;
+  cluster.Run(15min);
+  const std::ptrdiff_t before = cluster.Replicas({4});
+  cluster.ChangePlacementLeader();
+  for (int second = 0; second < 120; ++second) {
+    cluster.Step(1s);
+    ASSERT_LE(cluster.Replicas({4}), before + 1) << "the new averages may differ a little";
+  }
+}
+
+TEST(LoadTrackerTest, AJoinerWithASmallQuotaIsNeverSaturated) {
+  BusyCluster cluster(3, 32, 15'000);
+  for (auto& [id, node] : cluster.truth.nodes) node.profile = {false, 1000, true};
+  cluster.Run(1min);
+  ModelledNode& weak = cluster.truth.nodes[cluster.Join(MakeNode(4))];
+  weak.max_ops_per_s = 4'000;
+  weak.profile = {false, 400, true};
+  for (int second = 0; second < 300; ++second) {
+    cluster.Step(1s);
+    ASSERT_LT(cluster.truth.WorkerLoads().at({4}).front(), 1) << second;
+  }
+  EXPECT_GT(cluster.Replicas({4}), 0);
+}
+
+TEST(LoadTrackerTest, AWeakJoinerWithoutAQuotaGetsNoLeadersOnceItIsBusy) {
+  BusyCluster cluster(3, 64, 15'000);
+  cluster.Run(1min);
+  cluster.truth.nodes[cluster.Join(MakeNode(4))].max_ops_per_s = 3'000;
+  for (int second = 0; second < 60; ++second) {
+    const std::ptrdiff_t before = cluster.Leaders({4});
+    const bool busy = cluster.truth.WorkerLoads().at({4}).front() > 0.75;
+    cluster.Step(1s);
+    ASSERT_LE(cluster.Leaders({4}), before + (busy ? 0 : 4)) << "its share is 16";
+  }
+}
+
 TEST(LoadTrackerTest, SpeedsDoNotMatterUnderALightLoad) {
   BusyCluster cluster(4, 32, 3'000);
   cluster.truth.nodes[{4}].max_ops_per_s = 3'000;

@@ -300,11 +300,12 @@ TEST_F(PlacementMovesTest, ALearnerThatIsGoneMayBeShedAndKeepsNoNodeFromItsDrain
   const StartMove shed = cluster_.Intent(kShard, ReplicaId{2}, NodeId{});
   Expect(shed, Errc::kImpossible);
   cluster_.Do(SetNodeState{three_, NodeState::kDead, "silent"});
-  EXPECT_FALSE(cluster_.state.DrainProblem(NodeId{1}).empty()) << "one node is left for two copies";
-  EXPECT_FALSE(cluster_.state.DrainProblem(two_).empty());
+  EXPECT_FALSE(cluster_.state.DrainProblem({NodeId{1}}).empty())
+      << "one node is left for two copies";
+  EXPECT_FALSE(cluster_.state.DrainProblem({two_}).empty());
   cluster_.Do(SetNodeState{two_, NodeState::kDead, "silent"});
-  EXPECT_TRUE(cluster_.state.DrainProblem(two_).empty());
-  EXPECT_FALSE(cluster_.state.DrainProblem(NodeId{1}).empty());
+  EXPECT_TRUE(cluster_.state.DrainProblem({two_}).empty());
+  EXPECT_FALSE(cluster_.state.DrainProblem({NodeId{1}}).empty());
   Expect(cluster_.Intent(kShard, ReplicaId{1}, NodeId{}), Errc::kImpossible);
   EXPECT_EQ(cluster_.Do(cluster_.Intent(kShard, ReplicaId{2}, NodeId{})).code, Errc::kOk);
 }

@@ -187,7 +187,7 @@ TEST(PlacementNodesTest, ADeadNodeCountsUntilItIsDrained) {
   cluster.Settle();
   cluster.Do(SetNodeState{NodeId{3}, NodeState::kDead, "silent"});
   EXPECT_EQ(cluster.state.WantedCopies(kPlacementShard), 3u);
-  EXPECT_EQ(cluster.state.WantedCopies(kPlacementShard, NodeId{3}), 2u);
+  EXPECT_EQ(cluster.state.WantedCopies(kPlacementShard, {NodeId{3}}), 2u);
 }
 
 TEST(PlacementNodesTest, ACopyOnItsWayNeedsANodeToo) {

@@ -110,7 +110,7 @@ TEST(PlacementRulesTest, TheyHoldForAMoveNowOrLaterAndForBothHalvesOfASwap) {
 std::vector<Circumstance> CausesOfRequiredMoves() {
   return {{"repair", [](RuleCluster& c) { c.view.dead_for_good[{3}] = true; }},
           {"fill", [](RuleCluster& c) { c.Do(ChangeSettings{.replicas = 4}); }},
-          {"drain", [](RuleCluster& c) { c.view.also_draining = {3}; }},
+          {"drain", [](RuleCluster& c) { c.view.also_draining = {NodeId{3}}; }},
           {"zones", [](RuleCluster& c) { c.SetZone(3, "b"); }}};
 }
 
@@ -156,7 +156,7 @@ TEST(PlacementRulesTest, NoTransferGoesToAVoterThatCannotLead) {
         [](RuleCluster& c) { c.Do(ChangeLevel3Settings{.leader_zones = {{"b"}}}); }}},
       {{"silent", [](RuleCluster& c) { c.view.alive[{2}] = false; }},
        {"maintained", [](RuleCluster& c) { c.view.maintained.insert({2}); }},
-       {"draining", [](RuleCluster& c) { c.view.also_draining = {2}; }},
+       {"draining", [](RuleCluster& c) { c.view.also_draining = {NodeId{2}}; }},
        {"full", [](RuleCluster& c) { c.view.full_disks.insert({200}); }},
        {"slow", [](RuleCluster& c) { c.view.health[{2}].state = NodeHealth::State::kSlow; }},
        {"cut from the leader", [](RuleCluster& c) { c.view.cut_links = {{NodeId{2}, NodeId{1}}}; }},

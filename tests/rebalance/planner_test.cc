@@ -456,7 +456,7 @@ TEST(DrainObstacleTest, ADrainForWhichNoDiskHasRoomIsToldSo) {
   cluster.Do(ChangeLevel5Settings{90});
   for (const std::uint64_t node : {2, 3, 4}) cluster.Join(node);
   cluster.Settle();
-  cluster.Look().also_draining = NodeId{4};
+  cluster.Look().also_draining = {NodeId{4}};
   EXPECT_EQ(DrainObstacle(cluster.Look()), "");
   for (std::uint64_t node = 1; node <= 3; ++node) {
     cluster.view.disk_used_bytes[Incarnation{node * 100}] = (std::uint64_t{1} << 40) * 9 / 10;
@@ -468,7 +468,7 @@ TEST(DrainObstacleTest, ANodeThatDoesNotReportIsNoPlaceToGo) {
   PlannedCluster cluster(8);
   for (const std::uint64_t node : {2, 3, 4}) cluster.Join(node);
   cluster.Settle();
-  cluster.Look().also_draining = NodeId{4};
+  cluster.Look().also_draining = {NodeId{4}};
   cluster.view.alive[NodeId{1}] = false;
   EXPECT_THAT(DrainObstacle(cluster.Look()), ::testing::HasSubstr("no other node can take it"));
 }

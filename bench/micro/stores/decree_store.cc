@@ -28,24 +28,34 @@ void AwaitBalance(const Client& db) {
   }
 }
 
-std::vector<std::unique_ptr<Node>> OpenNodes(const std::string& directory, std::uint32_t shards,
-                                             std::size_t count) {
+std::vector<std::unique_ptr<Node>> OpenFirstNode(NodeOptions options, bool listens) {
+  if (listens) options.listen = "127.0.0.1:0";
   std::vector<std::unique_ptr<Node>> nodes;
-  NodeOptions options{.shards = shards};
-  if (count > 1) options.listen = "127.0.0.1:0";
-  while (nodes.size() < count) {
-    options.dirs = {directory + "/" + std::to_string(nodes.size())};
-    nodes.push_back(Node::Open(options).value());
-    options.join = {"127.0.0.1:" + std::to_string(nodes.front()->rpc_port())};
-  }
-  if (count > 1) AwaitBalance(nodes.front()->client());
+  nodes.push_back(Node::Open(std::move(options)).value());
   return nodes;
 }
 
 }  // namespace
 
-DecreeStore::DecreeStore(const std::string& directory, std::uint32_t shards, std::size_t nodes)
-    : nodes_(OpenNodes(directory, shards, nodes)), db_(nodes_.front()->client()) {}
+DecreeStore::DecreeStore(const std::string& directory, std::uint32_t shards, std::size_t nodes,
+                         bool all_shards)
+    : directory_(directory),
+      nodes_(OpenFirstNode({.dirs = {directory + "/0"}, .shards = shards, .all_shards = all_shards},
+                           nodes > 1)),
+      db_(nodes_.front()->client()) {
+  if (nodes > 1) GrowTo(nodes);
+}
+
+void DecreeStore::GrowTo(std::size_t nodes) {
+  NodeOptions options;
+  options.listen = "127.0.0.1:0";
+  options.join = {"127.0.0.1:" + std::to_string(nodes_.front()->rpc_port())};
+  while (nodes_.size() < nodes) {
+    options.dirs = {directory_ + "/" + std::to_string(nodes_.size())};
+    nodes_.push_back(Node::Open(options).value());
+  }
+  AwaitBalance(db_);
+}
 
 bool DecreeStore::Get(const std::string& key) {
   const Result<Value> got = db_.Get(key, {.timeout = kStoreTimeout});

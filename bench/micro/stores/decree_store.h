@@ -12,7 +12,10 @@ namespace decree::bench {
 
 class DecreeStore final : public Store {
  public:
-  DecreeStore(const std::string& directory, std::uint32_t shards, std::size_t nodes);
+  // `all_shards` is for the first node.
+  DecreeStore(const std::string& directory, std::uint32_t shards, std::size_t nodes,
+              bool all_shards = false);
+  void GrowTo(std::size_t nodes);  // returns once the cluster is balanced
   const Client& client() const { return db_; }
 
   bool Get(const std::string& key) override;
@@ -23,7 +26,8 @@ class DecreeStore final : public Store {
   void Update(const Keys& keys) override;
 
  private:
-  const std::vector<std::unique_ptr<Node>> nodes_;
+  const std::string directory_;
+  std::vector<std::unique_ptr<Node>> nodes_;
   const Client db_;
 };
 

@@ -1,5 +1,6 @@
 // status, node list|check-stop|drain|undrain|remove
 #include <iostream>
+#include <set>
 
 #include "client/cli/commands/await_moves.h"
 #include "client/cli/commands/node_names.h"
@@ -159,14 +160,37 @@ int NodeList(Context& context) {
 
 struct NodeArgs {
   std::string node;  // ID or name
+  std::vector<std::string> nodes;  // drain: instead of `node`
   std::string time;  // drain: maintenance for so long; empty: for good
   bool wait = false;
   bool safe = false;
 };
 
-int DrainNode(Context& context, const NodeArgs& args) {
+int DrainTogether(Context& context, const NodeArgs& args) {
+  if (!args.time.empty()) {
+    return context.Fail(Error(Errc::kInvalidArgument, "--for takes one node at a time"));
+  }
   int exit = kExitOk;
-  const auto node = ResolveNode(context, args.node, &exit);
+  std::set<std::uint32_t> nodes;
+  std::string names;
+  for (const std::string& name : args.nodes) {
+    const auto node = ResolveNode(context, name, &exit);
+    if (!node) return exit;
+    if (nodes.insert(*node).second) names += (names.empty() ? "" : ", ") + std::to_string(*node);
+  }
+  const json::object body{{"nodes", json::array(nodes.begin(), nodes.end())}};
+  exit = context.AdminDo("POST", "/v1/admin/nodes:drain", body, "nodes " + names + " are draining");
+  for (const std::uint32_t node : nodes) {
+    context.out.flush();
+    if (exit == kExitOk && args.wait) exit = AwaitDrain(context, node);
+  }
+  return exit;
+}
+
+int DrainNode(Context& context, const NodeArgs& args) {
+  if (args.nodes.size() > 1) return DrainTogether(context, args);
+  int exit = kExitOk;
+  const auto node = ResolveNode(context, args.nodes.front(), &exit);
   if (!node) return exit;
   const std::string number = std::to_string(*node);
   const std::string target = "/v1/admin/nodes/" + number + ":drain";
@@ -211,8 +235,8 @@ void AddNodeAction(CLI::App* group, Context& context, const std::string& action,
 
 void AddDrain(CLI::App* group, Context& context) {
   auto args = std::make_shared<NodeArgs>();
-  auto* drain = group->add_subcommand("drain", "Move all replicas off a node.");
-  drain->add_option("NODE", args->node, "Node ID or name, as shown by `decree node list`.")
+  auto* drain = group->add_subcommand("drain", "Move all replicas off one or more nodes.");
+  drain->add_option("NODE", args->nodes, "Node IDs or names, as shown by `decree node list`.")
       ->required();
   drain
       ->add_option("--for", args->time,

@@ -12,24 +12,34 @@ namespace {
 
 constexpr double kNoiseMebibytes = 32;
 
+// The nodes that want all shards balance among themselves, and so do the others.
+bool AreInOnePool(const DiskModel& a, const DiskModel& b) {
+  return a.node->all_shards == b.node->all_shards;
+}
+
 // `slack` is a function of a disk's fair share and of the mean size of a replica.
 template <class Slack>
 Distribution MeasureDisks(const PlanModel& model, double DiskModel::* quantity, Slack slack) {
-  double weights = 0;
-  double sum = 0;
-  double replicas = 0;
+  struct Pool {
+    double weights = 0;
+    double sum = 0;
+    double replicas = 0;
+  };
+  std::map<bool, Pool> pools;
   for (const DiskModel& disk : model.disks()) {
     if (!disk.has_share()) continue;
-    weights += disk.weight;
-    sum += disk.*quantity;
-    replicas += static_cast<double>(disk.replicas);
+    Pool& pool = pools[disk.node->all_shards];
+    pool.weights += disk.weight;
+    pool.sum += disk.*quantity;
+    pool.replicas += static_cast<double>(disk.replicas);
   }
   Distribution spread{std::vector<Distribution::Bin>(model.disks().size())};
   for (const DiskModel& disk : model.disks()) {
     if (!disk.has_share()) continue;
-    const double fair = sum / weights * disk.weight;
+    const Pool& pool = pools[disk.node->all_shards];
+    const double fair = pool.sum / pool.weights * disk.weight;
     spread.bins[disk.index] = {disk.weight, disk.*quantity, fair,
-                               slack(fair, sum / std::max(replicas, 1.0))};
+                               slack(fair, pool.sum / std::max(pool.replicas, 1.0))};
   }
   return spread;
 }
@@ -66,7 +76,7 @@ class DiskGoal : public PlanGoal {
     if (remedy_ == Remedy::kSwap && candidates.budget.steps < 2) return;
     pairs_->Propose(candidates, [&](std::size_t from, std::size_t to) {
       const DiskModel& target = model_.disks()[to];
-      if (!target.open()) return;
+      if (!MayRelieve(model_.disks()[from], target)) return;
       if (remedy_ == Remedy::kSwap) return OfferSwap(model_.disks()[from], target, candidates);
       OfferMoves(model_.disks()[from], target, candidates);
     });
@@ -113,6 +123,9 @@ class DiskGoal : public PlanGoal {
 
  private:
   bool for_space() const { return traits().name == Goal::kSpace; }
+  bool MayRelieve(const DiskModel& from, const DiskModel& to) const {
+    return to.open() && (for_space() || AreInOnePool(from, to));
+  }
   std::span<const ShardModel* const> ShardsOn(const DiskModel& disk) const {
     return std::span(disk.shards).first(for_space() ? disk.shards.size() : disk.replicas);
   }
@@ -189,7 +202,7 @@ class DiskGoal : public PlanGoal {
     std::size_t targets = 0;
     for (const std::size_t index : pairs.order()) {
       const DiskModel& to = model_.disks()[index];
-      if (!pairs.IsUneven(from.index, index) || !to.open()) continue;
+      if (!pairs.IsUneven(from.index, index) || !MayRelieve(from, to)) continue;
       if (++targets > model_.view().reasons_a_shard) break;
       const std::string reason = Reason(from, &to);
       for (const ShardModel* shard : ShardsOn(from)) {

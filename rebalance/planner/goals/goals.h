@@ -1,6 +1,7 @@
 // The goals, and the base of those that look at one shard at a time. planner.cc has their order.
 #pragma once
 
+#include "rebalance/move/move_members.h"
 #include "rebalance/planner/search.h"
 
 namespace decree::rebalance {
@@ -10,6 +11,8 @@ std::unique_ptr<PlanGoal> MakeRepairGoal(const PlanModel& model);
 std::unique_ptr<PlanGoal> MakeVoteGoal(const PlanModel& model);
 std::unique_ptr<PlanGoal> MakeDrainGoal(const PlanModel& model);
 std::unique_ptr<PlanGoal> MakeZoneGoal(const PlanModel& model);
+// all_shards_goal.cc
+std::unique_ptr<PlanGoal> MakeAllShardsGoal(const PlanModel& model);
 // leader_goals.cc
 std::unique_ptr<PlanGoal> MakeDepartureGoal(const PlanModel& model);
 std::unique_ptr<PlanGoal> MakePreferenceGoal(const PlanModel& model);
@@ -21,6 +24,9 @@ std::unique_ptr<PlanGoal> MakeLoadGoal(const PlanModel& model);
 std::unique_ptr<PlanGoal> MakeSpaceGoal(const PlanModel& model);
 std::unique_ptr<PlanGoal> MakeReplicaCountGoal(const PlanModel& model);
 std::unique_ptr<PlanGoal> MakeBytesGoal(const PlanModel& model);
+
+// Whether the Seal of a promotion would give the learner the vote of another replica.
+bool WouldTakeVote(const ShardModel& shard, const ReplicaModel& learner, MemberFacts facts);
 
 class ShardGoal : public PlanGoal {
  public:

@@ -216,7 +216,14 @@ class LeaderLoadGoal : public TransferGoal {
   // overload, uniform load therefore looks uneven in almost every report.
   bool Improves(const ShardModel& shard, const NodeModel& to) const override {
     return present_.Improves(shard.leader, to, shard.ops) &&
-           average_.Improves(shard.leader, to, shard.lasting_ops * scale_);
+           average_.Improves(shard.leader, to, shard.lasting_ops * scale_) &&
+           HasTimeToSpare(to, *shard.leader);
+  }
+  // Whatever its speed is believed to be, a busy node takes no leader from one that is no busier.
+  bool HasTimeToSpare(const NodeModel& to, const NodeModel& from) const {
+    const auto& loads = model_.view().present_loads;
+    if (!loads.contains(to.id) || !loads.contains(from.id)) return true;
+    return loads.at(to.id) < kLightLoad || CouldRelieve(loads.at(to.id), loads.at(from.id));
   }
   bool HasItsShare(const NodeModel& node) const override { return average_.LeadsItsShare(node); }
   void Track(const PlanAction& action) override {
@@ -231,6 +238,8 @@ class LeaderLoadGoal : public TransferGoal {
     const std::string fault = NameOf(*shard.leader) + " leads too much";
     if (shard.Changes()) return {Refusal::kInFlight, fault + "; its members change first"};
     if (!least) return {Refusal::kNoVoter, fault + "; no other voter could lead"};
+    if (!HasTimeToSpare(*least, *shard.leader))
+      return {Refusal::kNotBetter, fault + "; " + NameOf(*least) + " has no time to spare"};
     if (present_.Improves(shard.leader, *least, shard.ops) && !Improves(shard, *least))
       return {Refusal::kLoadSettles, fault + " now, but not on average"};
     return {Refusal::kNotBetter, present_.Reason(*shard.leader, *least) + "; handing over " +

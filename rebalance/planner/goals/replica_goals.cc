@@ -4,7 +4,6 @@
 
 #include "kv/base/mark.h"
 #include "rebalance/monitor/quorum.h"
-#include "rebalance/move/move_members.h"
 #include "rebalance/planner/goals/goals.h"
 
 namespace decree::rebalance {
@@ -122,14 +121,15 @@ class RepairGoal : public ShardGoal {
 
   // The replica that a shard can best do without: one that is lost, or has no vote and does not
   // answer, or has to go anyway, shares its zone, has no vote, or weighs most on its disk. The
-  // leader comes last.
+  // leader comes last, but for a node that wants all shards.
   static const ReplicaModel* Surplus(const ShardModel& shard) {
     if (shard.replicas.size() <= shard.wanted) return nullptr;
     const auto surplus = std::ranges::max_element(shard.replicas, {}, [&](const auto& replica) {
       const DiskModel& disk = *replica.disk;
       return std::tuple(replica.lost(), !replica.voter() && !replica.live(), replica.draining(),
-                        shard.Collisions(&disk, disk), disk.node != shard.leader, !replica.voter(),
-                        disk.count / disk.weight, disk.mebibytes / disk.weight, disk.node->id);
+                        shard.Collisions(&disk, disk), !disk.node->all_shards,
+                        disk.node != shard.leader, !replica.voter(), disk.count / disk.weight,
+                        disk.mebibytes / disk.weight, disk.node->id);
     });
     return surplus->settled() ? &*surplus : nullptr;
   }
@@ -224,27 +224,13 @@ class VoteGoal : public ShardGoal {
     if (voters < VotesOf(std::min<std::size_t>(shard.wanted, Count(shard, &ReplicaModel::live))))
       return decision("waits for its vote", Goal::kReplicas, MoveCause::kFill);
     if (!learner.disk->open() || model_.AwayVoter(shard, nullptr)) return std::nullopt;
-    if (Count(shard, &ReplicaModel::draining) == 0 && SpreadsVotes(shard, learner))
+    if (Count(shard, &ReplicaModel::draining) == 0 &&
+        WouldTakeVote(shard, learner, {.zones = zones_}))
       return decision("takes a vote from a zone that has too many", Goal::kZones, MoveCause::kFill);
     if (voters != 1 || !model_.view().maintained.contains(shard.leader_id())) return std::nullopt;
     // The cause is not kFill, because repair is often switched off during maintenance.
     return decision("takes the only vote: " + NameOf(*shard.leader) + " is under maintenance",
                     Goal::kLeaders, MoveCause::kDrain);
-  }
-
-  bool SpreadsVotes(const ShardModel& shard, const ReplicaModel& learner) const {
-    if (zones_.empty()) return false;
-    consensus::Config config;
-    for (const ReplicaModel& replica : shard.replicas) {
-      auto& members = replica.voter() ? config.voters : config.learners;
-      members.push_back({replica.origin.id, replica.node().id});
-    }
-    const ReplicaId id = learner.origin.id;
-    MoveRecord promotion;
-    promotion.target = {id, learner.node().id, learner.disk->id, false};
-    const auto votes = static_cast<std::uint32_t>(config.voters.size());
-    const NextMembers next = MembersAfter(promotion, config, {{id}, {}, {}, votes, zones_});
-    return std::ranges::count(next.voters, id, &consensus::Member::id) > 0;
   }
 
   const NodeZones zones_ = ZonesOf(*model_.view().state);
@@ -335,10 +321,14 @@ class ZoneGoal : public ShardGoal {
   }
 
  private:
+  // A replica on a node that wants all shards would have to come back, so it goes last.
   void ProposeFor(const ShardModel& shard, Candidates& candidates) const override {
-    for (const ReplicaModel& replica : shard.replicas) {
-      if (!candidates.best() && CouldSpread(shard, replica))
-        OfferTargets(model_, shard, &replica, candidates);
+    for (const bool wanted : {false, true}) {
+      for (const ReplicaModel& replica : shard.replicas) {
+        if (!candidates.best() && replica.node().all_shards == wanted &&
+            CouldSpread(shard, replica))
+          OfferTargets(model_, shard, &replica, candidates);
+      }
     }
   }
   static bool Helps(const Step& step) {
@@ -359,6 +349,21 @@ class ZoneGoal : public ShardGoal {
 };
 
 }  // namespace
+
+bool WouldTakeVote(const ShardModel& shard, const ReplicaModel& learner, MemberFacts facts) {
+  consensus::Config config;
+  for (const ReplicaModel& replica : shard.replicas) {
+    auto& members = replica.voter() ? config.voters : config.learners;
+    members.push_back({replica.origin.id, replica.node().id});
+  }
+  const ReplicaId id = learner.origin.id;
+  MoveRecord promotion;
+  promotion.target = {id, learner.node().id, learner.disk->id, false};
+  facts.caught_up = {id};
+  facts.wanted = static_cast<std::uint32_t>(config.voters.size());
+  const NextMembers next = MembersAfter(promotion, config, facts);
+  return std::ranges::count(next.voters, id, &consensus::Member::id) > 0;
+}
 
 std::unique_ptr<PlanGoal> MakeRepairGoal(const PlanModel& model) {
   return std::make_unique<RepairGoal>(model);

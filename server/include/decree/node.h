@@ -121,6 +121,10 @@ struct NodeOptions {  // only `dirs` is needed
   // New cluster only: this many nodes with empty directories and the same `join` list, which may
   // include their own addresses, form one cluster. Open waits for them, up to `join_timeout`.
   std::uint32_t bootstrap_expect = 0;
+  // This node gets a voter of every shard, so that its reads stay local when the cluster has more
+  // nodes than replicas. `replicas`, zones and free space come first; an alarm then says why a
+  // shard is missing. It needs format level 6.
+  bool all_shards = false;
 };
 
 // Options of Node::Restore.

@@ -208,6 +208,9 @@ json::array AlarmsJson(const AdminView& view) {
   for (const auto& [zone, shards] : rebalance::AvoidableZoneMajorities(view.state)) {
     AddNodeAlarm(alarms, "zone_majority", {}, ZoneMajorityReason(zone, shards));
   }
+  for (const auto& [node, reason] : rebalance::UnmetAllShards(view.cluster())) {
+    AddNodeAlarm(alarms, "all_shards_unmet", node, DisplayText(reason));
+  }
   AddLimitAlarms(view, alarms);
   return alarms;
 }

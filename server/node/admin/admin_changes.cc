@@ -17,8 +17,6 @@ using Impl = AdminService::Impl;
 
 constexpr std::uint64_t kTransferMs = 2000;
 constexpr Duration kCancelPoll = 10ms;
-constexpr char kDrainOff[] =
-    "the drain setting is off; no replicas will move until it is turned on";
 
 // A field that may be missing; another kind of value than a small number is an error.
 Result<std::optional<std::uint32_t>> ReadSmall(const json::object& fields, const char* name) {
@@ -337,24 +335,10 @@ void Impl::ChangeNode(AdminCall&& call) {
     });
   }
   if (change.state == NodeState::kDraining && !drains) {
-    return Drain(std::move(call), std::move(change));
+    return Drain(std::move(call), {id}, {{"id", id.value}});
   }
   Propose(std::move(call), std::move(change), [id](const CommandResult&) {
     return AdminOk(json::object{{"id", id.value}}, 202);
-  });
-}
-
-void Impl::Drain(AdminCall&& call, rebalance::SetNodeState change) {
-  const Instant deadline = port.executor().Now() + call.patience;
-  OnceHeard(std::move(call), deadline, [this, change = std::move(change)](AdminCall&& asked) {
-    const std::string obstacle = leader.DrainObstacle(change.node);
-    if (!obstacle.empty()) return asked.Fail(Impossible(rebalance::DisplayText(obstacle)));
-    Propose(std::move(asked), change, [this, id = change.node](const CommandResult&) {
-      json::object answer{{"id", id.value}};
-      const rebalance::PlacementState* state = port.state();
-      if (state && !state->settings().drain) answer["note"] = kDrainOff;
-      return AdminOk(answer, 202);
-    });
   });
 }
 

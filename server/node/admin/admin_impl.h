@@ -19,6 +19,9 @@
 
 namespace decree::node {
 
+inline constexpr char kDrainOff[] =
+    "the drain setting is off; no replicas will move until it is turned on";
+
 inline constexpr Duration kReportPoll = 50ms;  // whether a report has come that is waited for
 
 AdminResponse AdminOk(const boost::json::value& body, std::uint32_t status = 200);
@@ -86,7 +89,8 @@ struct AdminService::Impl {
   void PauseMove(AdminCall&& call);
   void AwaitCancel(AdminCall&& call, MoveId move, Instant deadline);
   void ChangeNode(AdminCall&& call);
-  void Drain(AdminCall&& call, rebalance::SetNodeState change);
+  void DrainNodes(AdminCall&& call);
+  void Drain(AdminCall&& call, const std::set<NodeId>& nodes, boost::json::object answer);
   void Maintain(AdminCall&& call, NodeId node);
   void ProposeMaintenance(AdminCall&& call, NodeId node, std::uint64_t for_ms, bool safe);
   void ChangeDisk(AdminCall&& call);

@@ -349,6 +349,7 @@ json::object NodesJson(const AdminView& view) {
     const auto load = view.leader.Alive(id) ? heard->second.report.vitals.load() : std::nullopt;
     told["load"] = load ? json::value(*load) : json::value();
     told["speed"] = view.cluster().SpeedOf(id);
+    told["all_shards"] = view.cluster().all_shards.contains(id);
     told["health"] = NameOf(view.cluster().HealthOf(id).state);
     nodes.push_back(std::move(told));
   }

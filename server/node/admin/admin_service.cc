@@ -43,7 +43,7 @@ struct Route {
   bool also_in_query = false;   // the fields may be query parameters instead
 };
 using Impl = AdminService::Impl;
-constexpr std::array<Route, 34> kRoutes = {{
+constexpr std::array<Route, 35> kRoutes = {{
     {"cluster", false, "", "GET", &Impl::GetCluster, true},
     {"nodes", false, "", "GET", &Impl::GetNodes, true},
     {"nodes", true, "drain", "POST", &Impl::ChangeNode, false, "for_s safe"},
@@ -52,6 +52,7 @@ constexpr std::array<Route, 34> kRoutes = {{
     {"nodes", true, "drain-disk", "POST", &Impl::ChangeDisk, false, "disk"},
     {"nodes", true, "undrain-disk", "POST", &Impl::ChangeDisk, false, "disk"},
     {"nodes", true, "remove-disk", "POST", &Impl::ChangeDisk, false, "disk"},
+    {"nodes", false, "drain", "POST", &Impl::DrainNodes, false, "nodes"},
     {"nodes", false, "check-stop", "GET", &Impl::CheckStop, true, "nodes"},
     {"shards", false, "", "GET", &Impl::GetShards, true},
     {"shards", true, "", "GET", &Impl::GetShard, true},

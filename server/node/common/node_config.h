@@ -20,9 +20,15 @@
 
 namespace decree::node {
 
+struct CpuLimit {
+  double cores = 0;
+  bool by_quota = false;  // otherwise by the affinity mask
+};
+
 struct NodeConfig {
   std::string name;  // empty: "node-<id>"
   std::string zone;
+  bool all_shards = false;    // the planner gives this node a voter of every shard
   std::string advertise_rpc;  // what others dial; empty for a node that never talks to others
   std::string advertise_http;
   std::string advertise_admin_http;  // empty: the same
@@ -79,6 +85,7 @@ struct NodeConfig {
   // The tokens of the cluster, once this node knows who it is and whenever they change: worker 0.
   std::function<void(const std::vector<TokenEntry>&)> on_tokens;
   std::function<std::int64_t()> certificate_ends;  // NodeDoor::CertificateEnds; may be unset
+  std::function<CpuLimit()> cpu_limit;             // reads files; may be unset
   bool guarded = false;  // its doors ask who comes; told to those who change tokens
 };
 

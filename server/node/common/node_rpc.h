@@ -130,10 +130,16 @@ struct ReportChanges {
   std::vector<ReplicaKey> removed;
   DECREE_FIELDS(id, base, report, removed)
 };
+struct Level6Report {
+  rebalance::HealthReport health;
+  Trailing<rebalance::NodeProfile> profile = {};
+  bool operator==(const Level6Report&) const = default;
+  DECREE_FIELDS(health, profile)
+};
 struct Level5Report {
   rebalance::NodeVitals node;
   std::vector<std::optional<rebalance::ReplicaVitals>> replicas;  // of those in `changes`
-  Trailing<rebalance::HealthReport> level6 = {};
+  Trailing<Level6Report> level6 = {};
   bool operator==(const Level5Report&) const = default;
   DECREE_FIELDS(node, replicas, level6)
 };

@@ -129,6 +129,9 @@ void MoveDriver::Poll(const TaskPtr& task) {
                                 rebalance::Gone{rebalance::GoneCause::kNodeSilent, end.node});
   }
   conditions.disk_bytes = port_->DiskBytes(move->shard);
+  for (const auto& [id, node] : state.nodes()) {
+    if (port_->WantsAllShards(id)) conditions.all_shards.insert(id);
+  }
   const auto pause = drain_pauses_.find({move->shard, move->source.node});
   task->SetDrainPause(pause == drain_pauses_.end() ? Duration() : pause->second);
   Dispatch(task, task->Poll(state, std::move(conditions), port_->executor().Now()));

@@ -79,11 +79,11 @@ rebalance::ClusterView PlacementLeader::View() const {
   return view;
 }
 
-std::string PlacementLeader::DrainObstacle(NodeId node) const {
-  std::string problem = port_->state()->DrainProblem(node);
+std::string PlacementLeader::DrainObstacle(const std::set<NodeId>& nodes) const {
+  std::string problem = port_->state()->DrainProblem(nodes);
   if (!problem.empty()) return problem;
   rebalance::ClusterView view = View();
-  view.also_draining = node;
+  view.also_draining = nodes;
   return rebalance::DrainObstacle(view);
 }
 

@@ -56,9 +56,9 @@ class PlacementLeader {
   // Hands the leaders of a plan over that an operator approved; for a while each is tried again.
   void HandOver(const std::vector<rebalance::PlannedTransfer>& transfers);
   const Histogram& plan_times() const { return plan_times_; }
-  // Why the planner could not empty the node (no disk has room...). Empty: it could. To be asked
-  // when all are heard.
-  std::string DrainObstacle(NodeId node) const;
+  // Why the planner could not empty the nodes (no disk has room...). Empty: it could. To be
+  // asked when all are heard.
+  std::string DrainObstacle(const std::set<NodeId>& nodes) const;
 
  private:
   Instant Now() const { return port_->executor().Now(); }

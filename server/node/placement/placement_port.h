@@ -66,6 +66,7 @@ class PlacementPort {
   // shard.
   virtual bool IsCutOff(ShardId /*shard*/, const ReplicaPlace& /*place*/) { return false; }
   virtual std::optional<std::uint64_t> DiskBytes(ShardId /*shard*/) { return std::nullopt; }
+  virtual bool WantsAllShards(NodeId /*node*/) { return false; }
   virtual void OnChecked(const CheckedShard& /*checked*/) {}  // a comparison has ended
   // A leadership transfer of the planner has succeeded.
   virtual void OnHandedOver(ShardId /*shard*/, NodeId /*from*/, const RpcResponse& /*answer*/) {}

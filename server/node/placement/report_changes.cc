@@ -85,7 +85,8 @@ Level3Report ToLevel3(const ReportChanges& changes, FormatLevel level) {
   }
   if (level >= kFormatLevel4) report.level4->limits = changes.report.limits;
   if (level >= kFormatLevel5) report.level4->level5->node = changes.report.vitals;
-  if (level >= kFormatLevel6) *report.level4->level5->level6 = changes.report.health;
+  if (level >= kFormatLevel6)
+    *report.level4->level5->level6 = {changes.report.health, {changes.report.profile}};
   return report;
 }
 
@@ -97,7 +98,8 @@ ReportChanges FromLevel3(Level3Report report) {
   report.level4->storage.resize(node.replicas.size());
   Level5Report& level5 = *report.level4->level5;
   node.vitals = std::move(level5.node);
-  node.health = std::move(*level5.level6);
+  node.health = std::move(level5.level6->health);
+  node.profile = *level5.level6->profile;
   level5.replicas.resize(node.replicas.size());
   report.replica_splits.resize(node.replicas.size());
   for (std::size_t i = 0; i < node.replicas.size(); ++i) {

@@ -26,6 +26,7 @@ struct ClusterOptions {
   bool splits = false;  // the operator also splits shards
   std::uint32_t replicas = 3;
   std::string zones;  // a letter for each machine, repeated as needed; empty: none
+  MachineId all_shards = 0;  // the machine with that option; 0: none
   std::size_t workers = 1;
   std::size_t disks = 1;
   Storage storage = Storage::kMemory;

@@ -177,7 +177,9 @@ ClusterOptions WithCopies(ClusterOptions options, std::uint64_t seed) {
 }
 
 // The first three machines lie in two zones, so that a shard's first voters are badly spread.
+// In some runs, one of the first four wants all shards.
 ClusterOptions WithZones(ClusterOptions options, std::uint64_t seed) {
+  if (seed % 5 == 0) options.all_shards = static_cast<MachineId>(1 + seed / 5 % 4);
   Random random(seed ^ 0x7a6f6e6573);
   if (random.Chance(0.75)) return options;
   options.zones = "aabcbc";

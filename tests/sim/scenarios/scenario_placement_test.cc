@@ -140,6 +140,59 @@ TEST_F(PlacementScenarioTest, AFlappingNodeLeadsAgainOnlyAfterItsProbation) {
   EXPECT_EQ(Get("cluster", "/alarms/0"), nullptr);
 }
 
+TEST_F(PlacementScenarioTest, AProbationSurvivesTheLossOfThePlacementLeader) {
+  Form(5, {.shards = 4});
+  for (int freezes = 0; freezes < 2; ++freezes) {
+    cluster_->node(5).Pause(4 * kSeconds);
+    world_.RunFor(6 * kSeconds);
+  }
+  ASSERT_EQ(Get("nodes", "/nodes/4/health"), "unsteady");
+  const MachineId leader = AwaitLeader(kPlacementShard.value);
+  via_ = leader == 1 ? 2 : 1;
+  cluster_->node(leader).Crash();
+  world_.RunFor(5 * kSeconds);
+  EXPECT_EQ(Get("nodes", "/nodes/4/health"), "unsteady");
+  EXPECT_TRUE(Becomes("nodes", "/nodes/4/health", "healthy", 30));
+}
+
+TEST_F(PlacementScenarioTest, ANodeWithAllShardsGetsEveryVoteOrAnAlarm) {
+  Form(4, {.replicas = 2, .all_shards = 4});
+  const auto votes_everywhere = [&] {
+    return std::ranges::all_of(std::array{0U, 1U, 2U, 3U},
+                               [&](std::uint32_t shard) { return !!ReplicaOn(4, shard); });
+  };
+  StartLoad();
+  ASSERT_TRUE(WaitUntil(votes_everywhere, 60 * kSeconds));
+  EXPECT_EQ(Get("nodes", "/nodes/3/all_shards"), true);
+  EXPECT_EQ(Get("cluster", "/alarms/0"), nullptr);
+  StopLoad();
+  cluster_->node(4).disk(0).SetPressure(store::SpacePressure::kFull);
+  ASSERT_TRUE(Becomes("nodes", "/nodes/3/replicas", 0));
+  EXPECT_TRUE(Becomes("cluster", "/alarms/1/kind", "all_shards_unmet"));
+  cluster_->node(4).disk(0).SetPressure(store::SpacePressure::kNone);
+  EXPECT_TRUE(WaitUntil(votes_everywhere, 120 * kSeconds));
+  ExpectAllIsWell();
+}
+
+TEST_F(PlacementScenarioTest, NodesThatDrainTogetherMoveEachReplicaOnce) {
+  Form(6, {.shards = 16});
+  world_.RunFor(10 * kSeconds);
+  for (const char* body : {"{}", R"({"nodes":[]})", R"({"nodes":["4"]})"})
+    EXPECT_EQ(Post("nodes:drain", body).status, 400U) << body;
+  EXPECT_EQ(Post("nodes:drain", R"({"nodes":[4,9]})").status, 404U);
+  EXPECT_EQ(Post("nodes:drain", R"({"nodes":[3,4,5,6]})").status, 422U);
+  EXPECT_EQ(StateOf(4), "up");
+  std::size_t held = 0;
+  for (const std::string node : {"3", "4", "5"})
+    held += Get("nodes", "/nodes/" + node + "/replicas").to_number<std::size_t>();
+  const auto moves = [&] { return Get("moves?ended=1000", "/moves").as_array().size(); };
+  const std::size_t before = moves();
+  ASSERT_EQ(Post("nodes:drain", R"({"nodes":[4,5,6]})").status, 202U);
+  for (const std::string node : {"3", "4", "5"})
+    ASSERT_TRUE(Becomes("nodes", "/nodes/" + node + "/state", "drained"));
+  EXPECT_EQ(moves() - before, held);
+}
+
 TEST_F(PlacementScenarioTest, ANodeThatRarelyRunsLosesItsLeaders) {
   Form(3, {.shards = 16});
   ASSERT_TRUE(WaitUntil([&] { return ThirdNodeLeads(); }, 20 * kSeconds));

@@ -95,6 +95,28 @@ TEST_F(SnapshotScenarioTest, OfAnIdleStorePausesNothingAndWritesNoLog) {
   }
 }
 
+TEST_F(SnapshotScenarioTest, HoldsNoWriteWithoutAnEarlierOneIfAPinIsLate) {
+  Form(3, {.shards = 8});
+  world_.RunFor(15 * kSeconds);
+  std::map<MachineId, std::string> key_led_by;
+  for (const auto& [shard, leader] : Leaders()) {
+    key_led_by[leader] = cluster_->KeyOf(ShardId{shard}, "k");
+    ASSERT_EQ(cluster_->Put(leader, key_led_by[leader], "old").code, Errc::kOk);
+  }
+  Take();  // so that node 1 knows the leaders
+  cluster_->network().Clog({{1, 2}});
+  Snapshot snapshot;
+  cluster_->Start(1, TakeSnapshotOperation({}, 5s),
+                  [&](const OperationResult& taken) { snapshot = taken.snapshot; });
+  world_.RunFor(5 * kMillis);
+  for (const MachineId at : {1U, 2U})
+    ASSERT_EQ(cluster_->Put(at, key_led_by.at(at), "new").code, Errc::kOk);
+  cluster_->network().Unclog({{1, 2}});
+  ASSERT_TRUE(world_.RunUntil([&] { return snapshot != nullptr; }, 5 * kSeconds));
+  EXPECT_EQ(GetAt(snapshot, key_led_by.at(2)).read.value, "new");
+  EXPECT_EQ(GetAt(snapshot, key_led_by.at(1)).read.value, "new");
+}
+
 TEST_F(SnapshotScenarioTest, OfATagPausesNothingOnABusyStore) {
   Form(3);
   cluster_->Put(1, "{t}a", "old");
@@ -192,11 +214,14 @@ TEST_F(SnapshotScenarioTest, OutlivesItsReplicaAndDoesNotDelayTheMove) {
 }
 
 TEST_F(SnapshotScenarioTest, KeepsBothHalvesOfAShardThatSplits) {
-  Form(3, {.shards = 1, .splits = true});
+  Form(3, {.shards = 1, .splits = true, .flush_bytes = 1});
   PutAll("old");
+  world_.RunFor(5 * kSeconds);  // only rows in tables can be lost to a compaction
   const Snapshot snapshot = Take();
   cluster_->Admin(1, "POST", "/v1/admin/shards/0:split");
   ASSERT_TRUE(world_.RunUntil([&] { return cluster_->ranges().splits() == 1; }, 20 * kSeconds));
+  world_.RunFor(10 * kSeconds);
+  ExpectAll(snapshot, "old", 1);
   PutAll("new");
   world_.RunFor(20 * kSeconds);
   ExpectAll(snapshot, "old", 2);

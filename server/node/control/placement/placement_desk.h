@@ -68,6 +68,7 @@ class PlacementDesk : public PlacementPort {
   bool IsStale(ShardId shard, const ReplicaPlace& place) override {
     return restores_.IsStale(place.node, {shard, place.replica});
   }
+  bool WantsAllShards(NodeId node) override { return leader_.monitor().WantsAllShards(node); }
   bool IsCutOff(ShardId shard, const ReplicaPlace& place) override {
     return (leader_.Unreachable(place.node) ||
             leader_.monitor().IsStalled(place.node, place.disk)) &&

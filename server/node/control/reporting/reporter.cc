@@ -59,6 +59,7 @@ void Reporter::Collect(Instant due) {
   collection->report.node = DescribeNode(*node_, catalogs_, node_->node());
   collection->report.admin_http = node_->config.advertise_admin_http;
   collection->report.guarded = node_->config.guarded;
+  collection->report.profile = Profile();
   collection->report.split = {static_cast<std::uint32_t>(node_->workers.size()),
                               old_clients_.Recent()};
   for (const store::Disk* disk : node_->disks) {
@@ -172,6 +173,22 @@ void Reporter::AddHealth(Collection& collection) {
                                     sync >= timeout ? LatencyKind::kSync : LatencyKind::kRead,
                                     static_cast<std::uint64_t>(stall / 1ms)});
   }
+}
+
+rebalance::NodeProfile Reporter::Profile() {
+  // A quota is often set just after the process has started, and rarely changes later.
+  constexpr std::uint64_t kFirstReports = 4;
+  constexpr std::uint64_t kReportsPerLook = 20;
+  const NodeConfig& config = node_->config;
+  if (config.cpu_limit && (reports_ < kFirstReports || reports_ % kReportsPerLook == 0))
+    cpu_limit_ = config.cpu_limit();
+  if (++reports_ == kReportsPerLook && config.all_shards && node_->format_level < kFormatLevel6) {
+    node_->Log(LogLevel::kWarn,
+               "all_shards has no effect below format level 6; run `decree upgrade finalize`");
+  }
+  // By default, the workers get half of the CPUs, so further ones add little.
+  const double cores = std::min(cpu_limit_.cores, 2 * static_cast<double>(node_->workers.size()));
+  return {config.all_shards, static_cast<std::uint32_t>(1000 * cores), cpu_limit_.by_quota};
 }
 
 void Reporter::AnnounceStop() {

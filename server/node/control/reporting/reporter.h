@@ -66,6 +66,7 @@ class Reporter {
   NodeLatencies MeasureLatencies();  // after figures_ were set
   rebalance::NodeVitals MeasureVitals(const Collection& collection);  // likewise
   void AddHealth(Collection& collection);                             // after MeasureVitals
+  rebalance::NodeProfile Profile();
 
   ControlContext* node_;
   const Catalogs& catalogs_;
@@ -86,6 +87,8 @@ class Reporter {
   NodeFigures figures_;
   std::map<Incarnation, SlowDiskDetector> slow_disks_;
   VitalsMeter vitals_;
+  std::uint64_t reports_ = 0;
+  CpuLimit cpu_limit_;
   std::set<Incarnation> warned_disks_;
   unsigned unanswered_ = 0;  // reports in a row
   bool heard_ = false;  // a placement leader has answered, and knew this node for a member
