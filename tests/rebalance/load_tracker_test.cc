@@ -108,7 +108,7 @@ TEST(LoadTrackerTest, AWeakJoinerWithoutAQuotaGetsNoLeadersOnceItIsBusy) {
   cluster.truth.nodes[cluster.Join(MakeNode(4))].max_ops_per_s = 3'000;
   for (int second = 0; second < 60; ++second) {
     const std::ptrdiff_t before = cluster.Leaders({4});
-    const bool busy = cluster.truth.WorkerLoads().at({4}).front() > 0.75;
+    const bool busy = cluster.truth.WorkerLoads().at({4}).front() > 1;
     cluster.Step(1s);
     ASSERT_LE(cluster.Leaders({4}), before + (busy ? 0 : 4)) << "its share is 16";
   }

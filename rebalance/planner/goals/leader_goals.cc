@@ -219,11 +219,16 @@ class LeaderLoadGoal : public TransferGoal {
            average_.Improves(shard.leader, to, shard.lasting_ops * scale_) &&
            HasTimeToSpare(to, *shard.leader);
   }
-  // Whatever its speed is believed to be, a busy node takes no leader from one that is no busier.
+  // A saturated node still gains from larger batches, so it must be clearly busier than the source
+  // to be spared. Not so a weaker one, whose leaders would slow every client.
   bool HasTimeToSpare(const NodeModel& to, const NodeModel& from) const {
+    constexpr double kMuchWeaker = 0.75;
     const auto& loads = model_.view().present_loads;
     if (!loads.contains(to.id) || !loads.contains(from.id)) return true;
-    return loads.at(to.id) < kLightLoad || CouldRelieve(loads.at(to.id), loads.at(from.id));
+    const double target = loads.at(to.id);
+    const double source = loads.at(from.id);
+    if (to.speed > kMuchWeaker * from.speed) return !CouldRelieve(source, target);
+    return target < kLightLoad || CouldRelieve(target, source);
   }
   bool HasItsShare(const NodeModel& node) const override { return average_.LeadsItsShare(node); }
   void Track(const PlanAction& action) override {
