@@ -123,8 +123,9 @@ void CheckDigestsOf(Cluster& cluster, ShardId shard, Nanos at_most) {
     }
   }
   if (digests.empty()) {
+    const auto moves = cluster.Admin(cluster.Members().front(), "GET", "/v1/admin/moves?ended=3");
     return world.Fail(name + ": not all replicas digest the mark" +
-                      Describe(StatusesOf(cluster, shard)));
+                      Describe(StatusesOf(cluster, shard)) + "; " + (moves ? moves->body : ""));
   }
   for (const auto& [at, digest] : digests) {
     if (digest == digests.begin()->second) continue;

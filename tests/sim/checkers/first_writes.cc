@@ -79,6 +79,9 @@ class FirstWrites {
     if (!Expect(cluster_.WaitReady(30 * kSeconds), "the lost node does not return")) return;
     Expect(lost.core().cluster() == cluster_.node(at).core().cluster(), "there are two clusters");
     Expect((lost.core().id().value > machines_) == wiped, "the node returns under the wrong id");
+    // Until its former ID is a suspect, the cluster looks settled. A move that begins then waits
+    // for that voter until it is called dead.
+    if (wiped) world_.RunFor(node::NodeConfig().suspect_after.count() + kSeconds);
     std::string problem;
     if (!cluster_.WaitSettled(120 * kSeconds, &problem)) return world_.Fail(problem);
     ExpectUsable(lost.id());

@@ -353,6 +353,7 @@ class FileSimDisk : public SimDisk {
     return true;
   }
   void Close() override {
+    const LibcBanLifted lifted;  // the disk runs its last jobs, which may close a database
     disk_.reset();
     fs_ = survivor_ ? std::exchange(survivor_, nullptr) : fs_->AfterProcessEnd();
   }
