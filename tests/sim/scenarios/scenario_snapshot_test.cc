@@ -103,18 +103,20 @@ TEST_F(SnapshotScenarioTest, HoldsNoWriteWithoutAnEarlierOneIfAPinIsLate) {
     key_led_by[leader] = cluster_->KeyOf(ShardId{shard}, "k");
     ASSERT_EQ(cluster_->Put(leader, key_led_by[leader], "old").code, Errc::kOk);
   }
-  Take();  // so that node 1 knows the leaders
-  cluster_->network().Clog({{1, 2}});
+  const MachineId near = AwaitLeader(0);  // it coordinates
+  const MachineId far = OthersThan(near).front();
+  Take();  // so that it knows the leaders
+  cluster_->network().Clog({{near, far}});
   Snapshot snapshot;
-  cluster_->Start(1, TakeSnapshotOperation({}, 5s),
+  cluster_->Start(near, TakeSnapshotOperation({}, 5s),
                   [&](const OperationResult& taken) { snapshot = taken.snapshot; });
   world_.RunFor(5 * kMillis);
-  for (const MachineId at : {1U, 2U})
+  for (const MachineId at : {near, far})
     ASSERT_EQ(cluster_->Put(at, key_led_by.at(at), "new").code, Errc::kOk);
-  cluster_->network().Unclog({{1, 2}});
+  cluster_->network().Unclog({{near, far}});
   ASSERT_TRUE(world_.RunUntil([&] { return snapshot != nullptr; }, 5 * kSeconds));
-  EXPECT_EQ(GetAt(snapshot, key_led_by.at(2)).read.value, "new");
-  EXPECT_EQ(GetAt(snapshot, key_led_by.at(1)).read.value, "new");
+  EXPECT_EQ(GetAt(snapshot, key_led_by.at(far)).read.value, "new");
+  EXPECT_EQ(GetAt(snapshot, key_led_by.at(near)).read.value, "new");
 }
 
 TEST_F(SnapshotScenarioTest, OfATagPausesNothingOnABusyStore) {
