@@ -151,7 +151,7 @@ NodeModel& PlanModel::NodeFor(NodeId id) {
   return nodes_[entry->second];
 }
 
-// A disk that nobody knows any more becomes a lost one.
+// A disk that is no longer registered counts as lost.
 const DiskModel& PlanModel::DiskFor(const ReplicaPlace& place) {
   NodeModel& node = NodeFor(place.node);
   const auto known = std::ranges::find(node.disks, place.disk, &DiskModel::id);

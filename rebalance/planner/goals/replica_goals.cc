@@ -172,7 +172,7 @@ class RepairGoal : public ShardGoal {
 };
 
 // Learners get the votes that they should have. A promotion moves no data, and ends in a Seal that
-// gives out all votes anew, so a shard needs at most one.
+// assigns all votes again, so a shard needs at most one.
 class VoteGoal : public ShardGoal {
  public:
   explicit VoteGoal(const PlanModel& model)
