@@ -142,7 +142,13 @@ EXCEPTIONS = [
      "marks register themselves from any thread, once each; nothing in the core waits on the lock"),
     ("tests/sim/env/libc_ban*", "honest-tests",
      "the ban itself names the functions that nobody may call, and its test calls each"),
+    ("client/include/decree/client_backend.h", "public-calls",
+     "it is installed only because the embedded node, in another library, implements it"),
 ]
+
+# The manual need not name these. Range-based loops, structured bindings and Boost.System call them.
+IMPLICIT_CALLS = {"begin", "end", "get", "make_error_code", "make_error_condition",
+                  "throw_exception_from_error"}
 
 MAX_FUNCTION_LINES = 70
 MAX_FILE_LINES = 600

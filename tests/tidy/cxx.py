@@ -60,7 +60,7 @@ def functions(text):
 
     Relies on the formatter: a block has a space before its brace, a braced initialiser has none.
     """
-    code = _blank_preprocessor(strip(text))
+    code = blank_preprocessor(strip(text))
     found, stack, statement = [], [], 0
     for i, c in enumerate(code):
         if c == "{":
@@ -111,7 +111,7 @@ def _extent(code, start, end):
     return Function(name, code.count("\n", 0, first) + 1, code.count("\n", first, end) + 1)
 
 
-def _blank_preprocessor(code):
+def blank_preprocessor(code):
     lines, continued = [], False
     for line in code.split("\n"):
         directive = continued or line.lstrip().startswith("#")

@@ -5,6 +5,7 @@ from fnmatch import fnmatch
 
 import config
 import cxx
+from public_calls import calls_are_documented
 from scenarios import scenarios_have_tests
 from tree import CXX, excepted, find_all, is_edge, layer_of
 
@@ -300,4 +301,5 @@ def planted_bugs(tree):
 ALL = [include_edges, one_way_includes, test_imports,
        include_form, system_includes, edge_calls, program_calls, function_length,
        file_size, white_space, left_undone, dead_files, config_is_true, honest_tests,
-       links, document_commands, scenarios_have_tests, cmake_options, planted_bugs]
+       links, document_commands, scenarios_have_tests, cmake_options, planted_bugs,
+       calls_are_documented]

@@ -8,6 +8,30 @@ _BUG = 'BUG(A, "log", "consensus/a.cc", "what")'
 _CONTROL = "server/node/control/control.h"
 _USES_CONTROL = f'#include "{_CONTROL}"\n'
 _FITS = "void Fits() {\n" + "  Step();\n" * 68 + "}\n"
+_API = "client/include/decree/a.h"
+_CLASS = """namespace decree {
+namespace detail { void Launch(); }
+class Db {
+  void Early();
+ public:
+  using Done = std::function<void(int)>;
+  explicit Db(int a) : a_(a) {}
+  bool operator==(const Db&) const = default;
+  Result<std::vector<int>> Put(Options options = {}) const;
+  template <class T>
+  auto AsyncPut(T t) { return Start(t); }
+  std::function<void(int)> on_lost{};
+ private:
+  struct Impl { void Run(); };
+  void Late();
+};
+}
+"""
+_PYTHON = {"client/python/decree/__init__.py": '__all__ = ["AsyncDb", "op"]\n',
+           "client/python/decree/op.py": "def check(): ...\ndef _op(): ...\n",
+           "client/python/decree/_a.py": "class AsyncDb:\n    async def put(self): ...\n"
+                                         "    get = _blocking(get)\n"
+                                         "class Hidden:\n    def run(self): ...\n"}
 
 
 def _scenarios(left_out=0):
@@ -113,6 +137,21 @@ CASES = [
      "A stands in ['consensus/b.cc']"),
     (rules.planted_bugs, {"consensus/a.cc": "if (DECREE_BUG(B)) c;\n"}, "DECREE_BUG(B) is not in"),
     (rules.planted_bugs, {"kv/base/bug.h": '#include "kv/base/bug_list.h"\n'}, "would recompile"),
+    (rules.calls_are_documented, {_API: _CLASS, "docs/a.md": "`Db::Put`"}, None),
+    (rules.calls_are_documented, {_API: _CLASS, "README.md": "```cpp\nDb().Put();\n```\n"}, None),
+    (rules.calls_are_documented, {_API: _CLASS}, "a.h:11: no user page names Db.AsyncPut"),
+    *((rules.calls_are_documented, {_API: _CLASS, **pages}, "a.h:9: no user page names Db.Put")
+      for pages in ({"docs/internals/a.md": "`Db::Put`"}, {"docs/a.md": "`Db` can Put `it`"},
+                    {"docs/a.md": "`Db::PutAll`"}, {"docs/a.md": "`Db`", "docs/b.md": "`Put`"},
+                    {"docs/a.md": "```python\nDb().Put()\n```\n"})),
+    (rules.calls_are_documented, {_API: "struct A { int size() { return 1; } };"}, "A.size"),
+    (rules.calls_are_documented, {_API: "namespace decree { bool Free(int a); }"}, "names Free"),
+    (rules.calls_are_documented, {"client/include/decree/detail/a.h": _CLASS}, None),
+    (rules.calls_are_documented,
+     {"server/include/decree/c.h": 'extern "C" {\nconst char* decree_a(void);\n}\n'}, "decree_a"),
+    *((rules.calls_are_documented, _PYTHON, name)
+      for name in ("AsyncDb.put", "AsyncDb.get", "op.check")),
+    (rules.calls_are_documented, {**_PYTHON, "docs/a.md": "`Db.put`, `get`, `op.check`"}, None),
 ]
 
 
