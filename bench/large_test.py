@@ -1,17 +1,19 @@
-"""The parts of large.py that need no cluster."""
+"""The parts of large.py that need no Decree cluster."""
 import contextlib
 import io
 import json
 import os
+import shutil
 import sys
+import tempfile
 import unittest
 from collections.abc import Iterator
 from pathlib import Path
 from unittest import mock
 
 import large
-from large_rows import (embedded, etcd, expiry, memory, native, overload, rebalance, records,
-                        valkey, wrk)
+from large_rows import (embedded, etcd, expiry, harness, memory, native, overload, rebalance,
+                        records, valkey, wrk)
 from large_rows.intervals import Interval
 from large_rows.report import CURRENT, OTHER, RELEASE, Figure, Report, Target, at_least, at_most
 from large_rows.runner import PeerStep, Row, Runner
@@ -126,6 +128,24 @@ class PeerTest(unittest.TestCase):
         self.assertEqual(len(request), 2 * 224)
         self.assertEqual(request[224:248],
                          b"\x12\xdd\x01\x12\xda\x01\x0a\x0dkey0000000008\x12\xc8\x01")
+
+    @unittest.skipUnless(shutil.which("etcd") and shutil.which("curl"), "needs etcd and curl")
+    def test_etcd_gets_do_not_pay_for_earlier_writes(self) -> None:
+        def allocated(port: int) -> float:
+            metrics = harness.http_call(port, "GET", "/metrics").body
+            return float(metrics.partition(b"\ngo_memstats_alloc_bytes_total ")[2].split()[0])
+
+        with tempfile.TemporaryDirectory() as directory, contextlib.closing(
+                etcd.Etcd(Path(directory, "etcd"))) as members:
+            members.start("--max-txn-ops", "4000")
+            port = members.leader_port()
+            self.assertTrue(etcd._commit(port, etcd.transaction(range(4000), 1)))
+            members.release_read_buffer()
+            before = allocated(port)
+            for _ in range(50):
+                etcd._post(port, "kv/range", b'{"key":"AA=="}')
+            # A copy of the buffer would add 48 bytes for each of the 4,000 puts.
+            self.assertLess((allocated(port) - before) / 50, 48 * 4000)
 
     def test_a_set_and_its_wait_are_one_put(self) -> None:
         self.assertEqual(valkey.put_rate('"test","rps"\n"SET k v ; WAIT 1 0","500.0"\n'), 250)

@@ -94,6 +94,13 @@ class Etcd(Peer):
                 return port
         raise RuntimeError("etcd has no leader")
 
+    def release_read_buffer(self) -> None:
+        """etcd 3.4 copies the leader's buffer of recent writes for every get. That buffer keeps the
+        size of the largest burst, such as a fill, until two commits follow without a write between
+        them. A hash forces a commit."""
+        for _ in range(2):
+            _post(self.leader_port(), "maintenance/hash", b"{}")
+
     def key_count(self) -> int:
         everything = b'{"key":"AA==","range_end":"AA==","count_only":true}'
         return int(_post(self.leader_port(), "kv/range", everything).get("count", 0))

@@ -2,7 +2,8 @@
 
 Rows http (the filled cluster) and http-small (10,000 keys): wrk uses 64 connections. They go to one
 Decree node, which forwards two thirds of the requests, or to the JSON gateway of the leader of
-three etcd members. Apart from a larger quota, etcd has its default settings.
+three etcd members. Apart from a larger quota, etcd has its default settings. Its gets start
+without the buffer that earlier writes leave, which would slow them by a varying amount.
 
 Row http-txn sends transfers between 10,000 accounts in the same way. etcd cannot add to a value, so
 its transaction only writes two keys. Release 0.1.0 cannot run this row.
@@ -36,6 +37,8 @@ class Comparison(NamedTuple):
     def measure_etcd(self, subject: Subject) -> Iterator[Figure]:
         members = subject.keep("etcd", lambda: etcd.filled(
             subject.directory, self._keys(subject), subject.sizes.value_bytes))
+        if self.kind == "get":
+            members.release_read_buffer()
         result = self._load(subject, f"127.0.0.1:{members.leader_port()}", f"etcd-{self.kind}")
         yield Figure(f"{self._name(subject)}: etcd's requests/s", result.rate)
         yield Figure(f"{self._name(subject)}: etcd's failed requests", result.failed, at_most(0))
