@@ -29,4 +29,6 @@ if(DECREE_TESTS)
   decree_label(slow bench_test)
   add_test(NAME large_bench_test
     COMMAND ${DECREE_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/large_test.py)
+  add_test(NAME joins_bench_test
+    COMMAND ${DECREE_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/joins_test.py)
 endif()

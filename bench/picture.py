@@ -1,6 +1,9 @@
 #!/usr/bin/env python3
 """Draws a live rebalance into bench/rebalance.svg: picture.py [REPORT.json [OTHER.svg]]
-Without a report, which `decree bench rebalance --json` writes, it runs that command."""
+Without a report, which `decree bench rebalance --json` writes, it runs that command.
+
+picture.py --median CHART.svg REPORT.json... draws the median of several runs of one join, and
+prints a table of them all."""
 import json
 import math
 import os
@@ -8,6 +11,8 @@ import subprocess
 import sys
 import tempfile
 from xml.sax.saxutils import escape
+
+import joins
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 PICTURE = os.path.join(ROOT, "bench/rebalance.svg")
@@ -173,7 +178,7 @@ def options_of(settings):
     yield from (f"--no-{name}" for name in ("drain", "control") if settings.get(name) is False)
 
 
-def caption_of(drawing):
+def caption_of(drawing, notes=()):
     machine = drawing.report["machine"]
     lines = [f"Nodes, disks and load on one machine: {machine['cpus']} cores of "
              f"{machine['processor']}."]
@@ -183,7 +188,7 @@ def caption_of(drawing):
             lines[-1] += " This run is too noisy to judge."
         elif capacity["gain_90_s"] is not None:
             lines[-1] += f" 90% of the gain took {capacity['gain_90_s']:.0f} s."
-    lines.append("decree bench rebalance")
+    lines += [*notes, "decree bench rebalance"]
     for option in options_of(drawing.report["settings"]):
         if len(lines[-1]) + len(option) > 110:
             lines.append(option)
@@ -192,7 +197,7 @@ def caption_of(drawing):
     return lines
 
 
-def picture_of(report):
+def picture_of(report, notes=()):
     drawing = Drawing(report)
     bottom = draw_moves(drawing)
     front, drawing.parts = drawing.parts, []
@@ -204,7 +209,7 @@ def picture_of(report):
         drawing.add("text", f"{second} s", x=drawing.x(drawing.begin + second), y=bottom + 18,
                     kind="middle")
     height = bottom + 48
-    for line in caption_of(drawing):
+    for line in caption_of(drawing, notes):
         drawing.add("text", line, x=20, y=height)
         height += 19
     return (f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {WIDTH} {height}" role="img">'
@@ -220,7 +225,22 @@ def measure():
             return json.load(file)
 
 
+def draw_median(paths):
+    if not paths or not paths[0].endswith(".svg"):
+        sys.exit("error: --median needs the name of an SVG file, and then the reports")
+    try:
+        reports = joins.load(paths[1:])
+    except (OSError, ValueError) as error:
+        sys.exit(f"error: {error}")
+    with open(paths[0], "w", encoding="utf-8") as file:
+        file.write(picture_of(joins.median(reports), [joins.spread(reports)]))
+    print(joins.table(reports))
+
+
 def main(paths):
+    if paths[:1] == ["--median"]:
+        draw_median(paths[1:])
+        return
     if paths:
         with open(paths[0], encoding="utf-8") as file:
             report = json.load(file)

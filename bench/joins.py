@@ -1,0 +1,50 @@
+"""Several runs of one `decree bench rebalance --node-cpu` command, and their median run."""
+import json
+from collections.abc import Sequence
+from typing import Any
+
+Report = dict[str, Any]
+
+
+def load(paths: Sequence[str]) -> list[Report]:
+    """Raises ValueError rather than leave a run out, which would flatter the others."""
+    reports: list[Report] = []
+    for path in paths:
+        with open(path, encoding="utf-8") as file:
+            reports.append(json.load(file))
+        if not reports[-1].get("capacity"):
+            raise ValueError(f"{path} has no throughput before and after a join")
+        if reports[-1]["settings"] != reports[0]["settings"]:
+            raise ValueError(f"{path} has other settings than {paths[0]}")
+    if not reports:
+        raise ValueError("no report was given")
+    return reports
+
+
+def _ratio(report: Report) -> float:
+    return float(report["capacity"]["ratio"])
+
+
+def median(reports: Sequence[Report]) -> Report:
+    """Of two middle runs, the worse one."""
+    return sorted(reports, key=_ratio)[(len(reports) - 1) // 2]
+
+
+def spread(reports: Sequence[Report]) -> str:
+    ratios = list(map(_ratio, reports))
+    return (f"The median of {len(reports)} runs, whose ratios range from {min(ratios):.2f} to "
+            f"{max(ratios):.2f}.")
+
+
+def table(reports: Sequence[Report]) -> str:
+    """Markdown, with one line per run, so that each ratio is that of the rates beside it."""
+    lines = ["| Run | Requests/s before | Requests/s after | After / before | Seconds of moves "
+             "| Failed requests | Steady |", "|---|--:|--:|--:|--:|--:|---|"]
+    for number, report in enumerate(reports, 1):
+        capacity = report["capacity"]
+        cells = [f"{number}, the median" if report is median(reports) else str(number),
+                 *(f"{capacity[side]['ops_per_s']:,.0f}" for side in ("before", "after")),
+                 f"{_ratio(report):.2f}", f"{capacity['moves_end_s'] or 0:.0f}",
+                 f"{report['failed']:,}", "no" if "not_judged" in capacity else "yes"]
+        lines.append(f"| {' | '.join(cells)} |")
+    return "\n".join(lines)

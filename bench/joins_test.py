@@ -1,0 +1,63 @@
+"""The chart and the table that picture.py --median makes of several runs."""
+import json
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+from typing import Any
+
+PICTURE = Path(__file__).with_name("picture.py")
+
+
+def run_of(ratio: float, failed: int = 0, **capacity: object) -> dict[str, Any]:
+    return {
+        "settings": {"nodes": 3, "shards": 32, "closed_loop": True}, "failed": failed, "moved": [],
+        "machine": {"cpus": 2, "processor": "a processor"},
+        "phases": [{"phase": name, "seconds": 1, "ops": 1000, "failed": 0}
+                   for name in ("baseline", "after")],
+        "each_second": {"ops": [1000, 1000 * ratio], "p50_ms": [1, 1], "p99_ms": [20, 20]},
+        "capacity": {"before": {"nodes": 3, "ops_per_s": 1000, "from_s": 0, "to_s": 1},
+                     "after": {"nodes": 6, "ops_per_s": 1000 * ratio, "from_s": 1, "to_s": 2},
+                     "ratio": ratio, "ideal": 2, "gain_90_s": 1, "moves_end_s": 9, **capacity}}
+
+
+class MedianTest(unittest.TestCase):
+    def setUp(self) -> None:
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def draw(self, *runs: dict[str, Any],
+             picture: str = "join.svg") -> subprocess.CompletedProcess[str]:
+        names = [f"{number}.json" for number in range(len(runs))]
+        for name, run in zip(names, runs):
+            (self.folder / name).write_text(json.dumps(run))
+        return subprocess.run([sys.executable, "-B", PICTURE, "--median", picture, *names],
+                              cwd=self.folder, capture_output=True, text=True, check=False)
+
+    def test_the_chart_is_the_median_run_and_the_table_has_all(self) -> None:
+        done = self.draw(run_of(2.1), run_of(1.2, failed=7, not_judged="noisy"), run_of(1.8))
+        self.assertEqual(done.stdout.splitlines()[2:], [
+            "| 1 | 1,000 | 2,100 | 2.10 | 9 | 0 | yes |",
+            "| 2 | 1,000 | 1,200 | 1.20 | 9 | 7 | no |",
+            "| 3, the median | 1,000 | 1,800 | 1.80 | 9 | 0 | yes |"])
+        chart = (self.folder / "join.svg").read_text(encoding="utf-8")
+        self.assertIn("1.80 × the throughput", chart)
+        self.assertIn("median of 3 runs, whose ratios range from 1.20 to 2.10", chart)
+
+    def test_of_two_middle_runs_the_worse_one_counts(self) -> None:
+        self.assertIn("| 2, the median |", self.draw(run_of(2), run_of(1.5)).stdout)
+
+    def test_an_unfinished_or_different_run_is_refused(self) -> None:
+        for change, message in (({"capacity": None}, "1.json has no throughput"),
+                                ({"settings": {}}, "1.json has other settings")):
+            done = self.draw(run_of(2), run_of(2) | change)
+            self.assertEqual(done.returncode, 1)
+            self.assertIn(message, done.stderr)
+
+    def test_a_report_is_not_overwritten_with_the_chart(self) -> None:
+        self.assertEqual(self.draw(run_of(2), picture="0.json").returncode, 1)
+        self.assertEqual(json.loads((self.folder / "0.json").read_text()), run_of(2))
+
+
+if __name__ == "__main__":
+    unittest.main()
