@@ -48,9 +48,9 @@ class MedianTest(unittest.TestCase):
         self.assertIn("| 2, the median |", self.draw(run_of(2), run_of(1.5)).stdout)
 
     def test_an_unfinished_or_different_run_is_refused(self) -> None:
-        for change, message in (({"capacity": None}, "1.json has no throughput"),
-                                ({"settings": {}}, "1.json has other settings")):
-            done = self.draw(run_of(2), run_of(2) | change)
+        for field, message in (("capacity", "1.json has no throughput"),
+                               ("settings", "1.json has other settings")):
+            done = self.draw(run_of(2), run_of(2) | {field: None})
             self.assertEqual(done.returncode, 1)
             self.assertIn(message, done.stderr)
 
