@@ -231,7 +231,7 @@ Result<Operation> MakeCas(CasCall call) {
   return operation;
 }
 
-Result<Operation> MakeBatch(BatchCall call) {
+Result<Operation> MakeBatch(BatchCall call, MergedWrites& merged) {
   Operation operation;
   operation.kind = OperationKind::kBatch;
   operation.timeout = call.options.timeout;
@@ -248,7 +248,12 @@ Result<Operation> MakeBatch(BatchCall call) {
     }
     operation.ops.push_back(std::move(*op));
   }
-  if (auto ok = CheckBatchForDisplay(operation.ops); !ok) return ok.error();
+  // The check finds a key that is written twice, so other batches pay nothing for merging.
+  if (operation.ops.empty() || CheckBatchForDisplay(operation.ops)) return operation;
+  merged.Merge(operation.ops);
+  if (auto ok = CheckBatchForDisplay(operation.ops); !ok) {
+    return Error(ok.error().code(), merged.Renumber(ok.error().detail()));
+  }
   return operation;
 }
 

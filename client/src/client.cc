@@ -117,6 +117,21 @@ void Start(const StatePtr& state, std::uint64_t call, Result<Operation> operatio
   state->backend->Start(call, std::move(*operation), std::move(answer));
 }
 
+template <class T, class Convert>
+void StartBatch(const StatePtr& state, std::uint64_t call, BatchCall batch, Done<T> done,
+                Convert convert) {
+  MergedWrites merged;
+  Result<Operation> operation = MakeBatch(std::move(batch), merged);
+  if (operation && operation->ops.empty() && !state->backend->Inherited()) {
+    return state->backend->Post([done = std::move(done)] { done(T()); });
+  }
+  Start(state, call, std::move(operation), std::move(done),
+        [merged = std::move(merged), convert = std::move(convert)](OperationResult result) {
+          merged.Expand(result);
+          return convert(std::move(result));
+        });
+}
+
 // To cancel it.
 void Remember(const StatePtr& state, std::uint64_t call, std::shared_ptr<Run> run) {
   if (state->backend->Inherited()) return;
@@ -198,17 +213,17 @@ void Launch(const StatePtr& state, std::uint64_t call, CasCall cas, Done<Version
 
 void Launch(const StatePtr& state, std::uint64_t call, BatchCall batch,
             Done<std::vector<Version>> done) {
-  Start(state, call, MakeBatch(std::move(batch)), std::move(done), ToVersions);
+  StartBatch(state, call, std::move(batch), std::move(done), ToVersions);
 }
 
 void Launch(const StatePtr& state, std::uint64_t call, ExecuteCall execute,
             Done<std::vector<OpResult>> done) {
   std::vector<WriteBatch::Kind> kinds;
   for (const WriteBatch::Op& op : execute.batch.ops()) kinds.push_back(op.kind);
-  Start(state, call, MakeBatch({std::move(execute.batch), execute.options}), std::move(done),
-        [kinds = std::move(kinds)](OperationResult result) {
-          return ToOpResults(kinds, std::move(result));
-        });
+  StartBatch(state, call, {std::move(execute.batch), execute.options}, std::move(done),
+             [kinds = std::move(kinds)](OperationResult result) {
+               return ToOpResults(kinds, std::move(result));
+             });
 }
 
 void Launch(const StatePtr& state, std::uint64_t call, AddCall add, Done<std::int64_t> done) {

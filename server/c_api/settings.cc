@@ -91,6 +91,7 @@ struct Setting {
 // The names are those of the fields of NodeOptions.
 constexpr Setting kSettings[] = {
     {"dirs", ParseField<&NodeOptions::dirs>},
+    {"create_if_missing", ParseField<&NodeOptions::create_if_missing>},
     {"shards", ParseShards},
     {"replicas", ParseField<&NodeOptions::replicas>},
     {"format_level", ParseField<&NodeOptions::format_level>},

@@ -75,6 +75,23 @@ Status MakePathsAbsolute(NodeOptions& options) {
   return {};
 }
 
+// An empty directory is refused too, because it may be the mount point of a missing volume.
+Status CheckStoreExists(const std::vector<std::string>& dirs) {
+  const auto not_found = [](const std::string& problem) {
+    return Error(Errc::kNotFound, problem + ", and create_if_missing is false");
+  };
+  bool has_store = false;
+  for (const std::string& dir : dirs) {
+    std::error_code error;  // If the answer is unknown, opening the directory reports the cause.
+    if (!std::filesystem::exists(dir, error) && !error) {
+      return not_found("the data directory " + dir + " does not exist");
+    }
+    has_store |= std::filesystem::exists(dir + "/IDENTITY", error) || error;
+  }
+  if (has_store) return {};
+  return not_found("the data directory " + dirs.front() + " holds no store");
+}
+
 Status Drop(const Result<AdminReply>& reply) {
   if (!reply) return reply.error();
   return {};
@@ -141,6 +158,9 @@ Result<std::unique_ptr<Node>> Node::Open(NodeOptions options) {
   }
   if (const Status possible = OpenStore::CheckProcess(); !possible) return possible.error();
   if (const Status resolved = MakePathsAbsolute(options); !resolved) return resolved.error();
+  if (!options.create_if_missing) {
+    if (const Status exists = CheckStoreExists(options.dirs); !exists) return exists.error();
+  }
   ResumeForExitHandler();
   auto store = std::make_unique<OpenStore>();
   auto gate = std::make_shared<NodeGate>();

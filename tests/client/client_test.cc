@@ -104,8 +104,7 @@ TEST_F(ClientTest, ABatchThatMakesNoSenseIsNotSent) {
   Client db = Connect();
   store_.swallow_writes = true;
   const auto code = [&db](const WriteBatch& batch) { return db.Batch(batch).error().code(); };
-  EXPECT_EQ(code(WriteBatch()), Errc::kInvalidArgument);
-  EXPECT_EQ(code(WriteBatch().Put("a", "1").Del("a")), Errc::kInvalidArgument) << "a key twice";
+  EXPECT_EQ(code(WriteBatch().PutIfAbsent("a", "1").Del("a")), Errc::kInvalidArgument);
   EXPECT_EQ(code(WriteBatch().Put("", "1")), Errc::kInvalidArgument);
   EXPECT_EQ(code(WriteBatch().Del("a", {.ttl = 1s})), Errc::kInvalidArgument);
   EXPECT_EQ(code(WriteBatch().Put("a", "1", {.timeout = 1s})), Errc::kInvalidArgument);

@@ -6,8 +6,11 @@
 //   auto versions = db.Batch(batch);
 //
 // Conditions and gets see the keys as they are before the batch; if a condition is false, nothing
-// is done. No key may be written twice. At most 512 operations of 2 MiB together, which read at
-// most 2 MiB of values. A batch costs least if its keys are in one shard: give them one {tag}.
+// is done. At most 512 operations of 2 MiB together, which read at most 2 MiB of values. A batch
+// costs least if its keys are in one shard: give them one {tag}.
+//
+// Unconditional puts and deletes of one key act in their order, and all return the version and
+// expiry of the last. No other operation may write a key that another one writes.
 #pragma once
 
 #include <chrono>
@@ -66,7 +69,7 @@ class WriteBatch {
   }
 
   std::size_t size() const { return ops_.size(); }  // operations, checks too
-  bool empty() const { return ops_.empty(); }       // then Client::Batch refuses it
+  bool empty() const { return ops_.empty(); }       // then Client::Batch does nothing
   void Clear() { ops_.clear(); }                    // to be filled anew
 
   // Of an operation.

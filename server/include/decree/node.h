@@ -125,6 +125,9 @@ struct NodeOptions {  // only `dirs` is needed
   // nodes than replicas. `replicas`, zones and free space come first; an alarm then says why a
   // shard is missing. It needs format level 6.
   bool all_shards = false;
+  // False: Open creates no directory and no store. It returns kNotFound if one of `dirs` is
+  // missing, or if none of them holds a store.
+  bool create_if_missing = true;
 };
 
 // Options of Node::Restore.
