@@ -3,7 +3,8 @@
 #   docker compose up -d node4    adds a fourth
 #   docker compose --profile grow down --volumes    removes all nodes and their data
 x-node: &node
-  build: .
+  image: decree-node  # node1 builds it
+  pull_policy: never
   stop_grace_period: 30s
 
 x-settings: &settings
@@ -14,6 +15,7 @@ x-settings: &settings
 services:
   node1:
     <<: *node
+    build: .
     environment:
       <<: *settings
       DECREE_BOOTSTRAP_EXPECT: "3"

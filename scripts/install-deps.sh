@@ -33,6 +33,7 @@ packages=(
 development=(dpkg-dev file libgtest-dev libgmock-dev libbenchmark-dev librapidcheck-dev
   liblmdb-dev libsqlite3-dev)
 archive=(patchelf python3-pip python3-setuptools python3-wheel)
+linked_by_tests=(libcurl4-openssl-dev libgflags-dev)
 python_tests=(python3-httpx python3-pip python3-setuptools python3-wheel gunicorn python3-uvicorn)
 options=("$@")
 (($#)) || options+=(--sanitizers)
@@ -51,9 +52,11 @@ for option in "${options[@]}"; do
     --sanitizers) packages+=(clang-19 libclang-rt-19-dev llvm-19) ;;
     --lint)
       packages+=(clang-19 clang-format-19 clang-tidy-22 shellcheck flake8 mypy "${node[@]}" git)
+      packages+=("${linked_by_tests[@]}")
       ;;
     --packaging)
       packages+=(doxygen debootstrap git locales python3-venv "${archive[@]}" "$promtool")
+      packages+=("${linked_by_tests[@]}")
       ;;
     -h | --help) sed -n '2,14s/^# \{0,1\}//p' "$0"; exit 0 ;;
     *) echo "error: unknown option $option; see scripts/install-deps.sh --help" >&2; exit 2 ;;

@@ -9,9 +9,12 @@ import sys
 import tempfile
 from pathlib import Path
 
+import private_symbols
+from archive_manual import copy_manual
+
 SOURCE = Path(__file__).resolve().parents[1]
 SYSTEM = Path("/usr")
-COMPONENTS = ("decree_server", "decree_tools", "decree_c", "decree_c_dev")
+COMPONENTS = ("decree_server", "decree_tools", "decree_c", "decree_c_dev", "decree_archive")
 GLIBC = re.compile(r"(lib(c|m|mvec|dl|rt|pthread|resolv|util)\.so|ld-linux)")
 # A process must have only one copy of these, so they keep their names.
 RUNTIME = ("libstdc++.so.6", "libgcc_s.so.1")
@@ -24,15 +27,24 @@ def run(*command: str | Path) -> str:
 
 
 def dependencies(binaries: list[Path]) -> dict[str, Path]:
-    """The shared libraries beyond glibc, by soname."""
+    """The shared libraries that these load, by soname."""
     listing = run("ldd", *binaries)
     if missing := re.search(r"(\S+) => not found", listing):
         sys.exit(f"error: the build needs {missing[1]}, which is not installed")
-    return {name: Path(path).resolve() for name, path in re.findall(r"(\S+) => (.+) \(0x", listing)
-            if not GLIBC.match(Path(name).name)}
+    return {Path(name).name: Path(path).resolve()
+            for name, path in re.findall(r"(\S+) => (.+) \(0x", listing)}
 
 
-def bundle(root: Path, prefix: Path, libraries: dict[str, Path]) -> list[Path]:
+def private_names(own_libraries: list[Path]) -> set[bytes]:
+    """The symbols that Decree's libraries would bring into a program, beyond the C and C++
+    runtime. Libraries that only decreed and decree load, such as their malloc, need no renaming."""
+    loaded = dependencies(own_libraries)
+    shared = [path for name, path in loaded.items() if GLIBC.match(name) or name in RUNTIME]
+    bundled = [path for path in loaded.values() if path not in shared]
+    return private_symbols.defined_names(bundled) - private_symbols.defined_names(shared)
+
+
+def bundle(root: Path, prefix: Path, libraries: dict[str, Path], private: set[bytes]) -> list[Path]:
     """Copies the libraries in, and points every binary to them. Returns all binaries."""
     # Under its own name, our OpenSSL or zlib would replace the system's for everything that a
     # program loads after libdecree.
@@ -42,7 +54,8 @@ def bundle(root: Path, prefix: Path, libraries: dict[str, Path]) -> list[Path]:
     # For the same reason, the newer C++ runtime goes first. A system with Debian's glibc has at
     # least Debian's runtime, whereas conda's is usually newer than the system's.
     system = "/usr/$LIB:" if prefix == SYSTEM else ""
-    search_paths[(root / "lib/libdecree.so").resolve()] = system + "$ORIGIN/decree"
+    for library in (root / "lib").glob("libdecree*.so"):
+        search_paths[library.resolve()] = system + "$ORIGIN/decree"
     run("strip", *search_paths)
     (root / "lib/decree").mkdir()
     for name, path in libraries.items():
@@ -54,6 +67,7 @@ def bundle(root: Path, prefix: Path, libraries: dict[str, Path]) -> list[Path]:
         for needed in run("patchelf", "--print-needed", binary).split():
             if names.get(needed, needed) != needed:
                 run("patchelf", "--replace-needed", needed, names[needed], binary)
+        private_symbols.rename(binary, private)
         run("patchelf", "--set-rpath", search_path, binary)
     return list(search_paths)
 
@@ -96,6 +110,11 @@ def copy_licences(prefix: Path, libraries: dict[str, Path], target: Path) -> Non
         copy_conda_licences(prefix, files, target)
 
 
+def adapt_service(unit: Path) -> None:
+    """The archive can lie anywhere, so systemd has to search for the program."""
+    unit.write_text(unit.read_text().replace("ExecStart=/usr/bin/decreed", "ExecStart=decreed"))
+
+
 def build_wheel(python: Path, work: Path, target: Path) -> None:
     # From a copy, because setuptools writes into the source.
     shutil.copytree(SOURCE / "client/python", work,
@@ -110,10 +129,12 @@ def oldest_glibc(binaries: list[Path]) -> str:
 
 
 def main(build: Path, output: Path) -> None:
-    library = build / "server/c_api/libdecree.so"
-    if not library.exists():
-        sys.exit(f"error: {library} is missing; it needs RocksDB as a shared library")
-    libraries = dependencies([build / "decreed", build / "decree", library])
+    own_libraries = [build / "server/c_api/libdecree.so", build / "server/libdecree_node.so"]
+    for library in own_libraries:
+        if not library.exists():
+            sys.exit(f"error: {library} is missing; it needs RocksDB as a shared library")
+    loaded = dependencies([build / "decreed", build / "decree", *own_libraries])
+    libraries = {name: path for name, path in loaded.items() if not GLIBC.match(name)}
     prefix = libraries[RUNTIME[0]].parents[1]  # where the packages are installed
     if not (prefix / "conda-meta").is_dir():
         prefix = SYSTEM
@@ -124,12 +145,10 @@ def main(build: Path, output: Path) -> None:
         root = Path(work, name)
         for component in COMPONENTS:
             run("cmake", "--install", build, "--prefix", root, "--component", component)
-        for config in build.glob("decreeConfig*.cmake"):
-            shutil.copy(config, root / "lib/cmake/decree")
-        glibc = oldest_glibc(bundle(root, prefix, libraries))
-        shutil.copy(SOURCE / "LICENSE", root)
+        glibc = oldest_glibc(bundle(root, prefix, libraries, private_names(own_libraries)))
+        adapt_service(root / "lib/systemd/system/decreed.service")
         copy_licences(prefix, libraries, root / "share/licenses")
-        shutil.copytree(SOURCE / "docs", root / "share/doc/decree")
+        copy_manual(SOURCE, root)
         build_wheel(prefix / "bin/python3", Path(work, "python"), root / "share")
         archive = Path(work, f"{name}.tar.gz")
         run("tar", "--owner=0", "--group=0", "--mode=u+w,go+rX,go-w", "-czf", archive,

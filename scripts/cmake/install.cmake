@@ -67,6 +67,25 @@ if(TARGET decree_c)
     DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT decree_c_dev)
 endif()
 
+# What only the archive has (scripts/make_archive.py). Its package file replaces the one above.
+if(TARGET decree_node_shared)
+  set(archive_only COMPONENT decree_archive EXCLUDE_FROM_ALL)
+  install(TARGETS decree_node_shared LIBRARY DESTINATION lib ${archive_only})
+  install(DIRECTORY ${PROJECT_SOURCE_DIR}/kv/include/decree
+    ${PROJECT_SOURCE_DIR}/client/include/decree ${PROJECT_SOURCE_DIR}/server/include/decree
+    DESTINATION include ${archive_only} FILES_MATCHING PATTERN "*.h")
+  include(${CMAKE_CURRENT_LIST_DIR}/archive/abi.cmake)
+  decree_describe_abi(DECREE_ABI error)
+  if(error)
+    message(FATAL_ERROR "Cannot describe the ABI of this compiler:\n${error}")
+  endif()
+  configure_file(${CMAKE_CURRENT_LIST_DIR}/archive/decreeConfig.cmake.in
+    ${PROJECT_BINARY_DIR}/archive/decreeConfig.cmake @ONLY)
+  install(FILES ${PROJECT_BINARY_DIR}/archive/decreeConfig.cmake
+    ${PROJECT_BINARY_DIR}/decreeConfigVersion.cmake ${CMAKE_CURRENT_LIST_DIR}/archive/abi.cmake
+    ${CMAKE_CURRENT_LIST_DIR}/archive/abi_probe.cc.in DESTINATION ${package_dir} ${archive_only})
+endif()
+
 if(TARGET decreed)
   install(TARGETS decreed RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT decree_server)
   install(FILES ${PROJECT_SOURCE_DIR}/server/packaging/decreed.8
@@ -100,7 +119,8 @@ endif()
 
 # Everything that `cmake --install` needs, without tests, benchmarks and examples.
 add_custom_target(decree_installable)
-foreach(target decree_client_shared decree_client decree_node decree_c decreed decree_words)
+foreach(target decree_client_shared decree_client decree_node decree_c decree_node_shared
+    decreed decree_words)
   if(TARGET ${target})
     add_dependencies(decree_installable ${target})
   endif()

@@ -62,6 +62,12 @@ class ComposeTest(unittest.TestCase):
             self.assertEqual(dockerfile.arguments(word, dockerfile.FROM_SOURCE),
                              dockerfile.arguments(word))
 
+    def test_builds_one_image_and_pulls_none(self):
+        services = compose_services().values()
+        self.assertEqual(len({service["image"] for service in services}), 1)
+        self.assertEqual(sum("build" in service for service in services), 1)
+        self.assertEqual({service["pull_policy"] for service in services}, {"never"})
+
     def test_publishes_its_ports_on_loopback_only(self):
         ports = [port for service in compose_services().values() for port in service["ports"]]
         self.assertEqual(len(set(ports)), 8)

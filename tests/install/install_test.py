@@ -19,6 +19,8 @@ add_executable(app app.cc)
 target_link_libraries(app PRIVATE decree::client)
 add_executable(with_node app.cc)
 target_link_libraries(with_node PRIVATE decree::node)
+add_library(plugin MODULE app.cc)
+target_link_libraries(plugin PRIVATE decree::node)
 """
 SHARED = """cmake_minimum_required(VERSION 3.25)
 project(shared LANGUAGES CXX)
@@ -61,6 +63,9 @@ class Install:
         compiles. The libraries themselves have been built, and are not again."""
         folder = self.configure("outer", OUTER)
         run("ninja", "-C", folder, "-n", "app", "with_node", stdout=subprocess.DEVNULL)
+        commands = subprocess.check_output(["ninja", "-C", folder, "-t", "commands", "plugin"])
+        if b"librocksdb.so" not in commands.splitlines()[-1]:
+            sys.exit("a shared library does not link the shared RocksDB")
         run("ninja", "-C", folder, "CMakeFiles/app.dir/app.cc.o")
         with open(os.path.join(folder, "CMakeCache.txt"), encoding="utf-8") as cache:
             if "DECREE_TESTS:BOOL=OFF" not in cache.read():

@@ -9,15 +9,10 @@ import unittest
 from pathlib import Path
 
 from installed_daemon import Daemon
+from linked_programs import PLUGIN, Project, block
 
 SOURCE = Path(__file__).resolve().parents[2]
 PLACE = "  // Each of the following examples can go here.\n"
-LISTS = """cmake_minimum_required(VERSION 3.25)
-project(app LANGUAGES CXX)
-find_package(decree REQUIRED COMPONENTS node)
-add_executable(app main.cc)
-target_link_libraries(app PRIVATE decree::node)
-"""
 
 
 def blocks(page):
@@ -28,7 +23,7 @@ class ManualTest(unittest.TestCase):
     def setUp(self):
         self.work = Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.run_here("cmake", "--install", os.environ["DECREE_BUILD"], "--prefix", "prefix")
-        (self.work / "CMakeLists.txt").write_text(LISTS)
+        (self.work / "CMakeLists.txt").write_text(block("docs/cpp.md", "cmake"))
 
     def run_here(self, *command, directory="."):
         (self.work / directory).mkdir(exist_ok=True)
@@ -43,9 +38,10 @@ class ManualTest(unittest.TestCase):
         self.run_here("ninja")
         return self.work / "app"
 
-    def test_the_readme(self):
-        [program] = blocks("README.md")
-        self.assertEqual(self.run_here(self.build(program)), ["hello"])
+    def test_the_readme_and_a_plugin(self):
+        project = Project(self.work / "readme", self.work / "prefix", PLUGIN).build()
+        self.assertEqual(project.run("./app"), "hello\n")
+        self.assertEqual(project.run("./load_plugin", "./libplugin.so"), "1\n2\n")
 
     def test_each_example_prints_what_it_shows(self):
         program, *others = blocks("docs/cpp.md")

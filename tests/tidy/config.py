@@ -128,6 +128,8 @@ TEST_ANTIPATTERNS = [
 
 # (path pattern, rule, reason): the only exceptions.
 EXCEPTIONS = [
+    ("client/examples/from_rocksdb.cc", "system-includes", "it reads the user's RocksDB database"),
+    ("tests/install/linking/*", "system-includes", "they link the system's RocksDB beside Decree"),
     ("bench/cluster/cpu_groups.cc", "include-edges", "it finds its cgroup as a node does"),
     ("tests/cluster/faults.cc", "honest-tests",
      "it is the slow disk of the chaos run, and no test waits in it"),

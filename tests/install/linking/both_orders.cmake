@@ -1,0 +1,10 @@
+# Appended to the manual's project by linked_programs.py.
+find_package(decree REQUIRED COMPONENTS c)
+add_library(program OBJECT ${CMAKE_CURRENT_LIST_DIR}/system_libraries.cc)
+target_link_libraries(program PRIVATE decree::node)
+foreach(name decree_first decree_last)
+  add_executable(${name} $<TARGET_OBJECTS:program>)
+endforeach()
+set(system ssl crypto curl z rocksdb gflags)
+target_link_libraries(decree_first PRIVATE decree::node decree::c ${system})
+target_link_libraries(decree_last PRIVATE ${system} decree::c decree::node)
