@@ -1,8 +1,10 @@
 // One cgroup, version 1 or 2, for each node of a temporary cluster. With a CPU quota each, nodes on
-// one machine stand in for separate machines. No existing cgroup is changed.
+// one machine stand in for separate machines. The groups lie inside the caller's own group where
+// possible, so that its memory limit holds for the nodes.
 #pragma once
 
 #include <filesystem>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -25,7 +27,8 @@ class CpuGroups {
   CpuGroups() = default;
   CpuGroups(const CpuGroups&) = delete;
   CpuGroups& operator=(const CpuGroups&) = delete;
-  ~CpuGroups();  // Removes the groups, whose processes must have ended.
+  // Removes the groups, whose processes must have ended, and restores the existing ones.
+  ~CpuGroups();
 
   // The words before a command that run it in the node's group. A node has to start there, because
   // it chooses its number of threads by the quota.
@@ -38,8 +41,17 @@ class CpuGroups {
     double cores = 0;
   };
 
+  // `lineage` leads from the top of a version 2 hierarchy to this process's group.
+  Status CreateInside(const std::vector<std::filesystem::path>& lineage,
+                      const std::vector<double>& cores);
+  Status CreateBelow(const std::filesystem::path& parent, const std::vector<double>& cores);
+  Status EnableCpu(const std::filesystem::path& group);
+  Status EnableCpuAboveLeaf(const std::filesystem::path& own);
+  void Undo();
+
   bool version2_ = false;
   std::vector<Group> groups_;
+  std::vector<std::function<void()>> undo_;  // one step for each change, oldest first
 };
 
 // A warning if these limits leave the load generator too little CPU time, and otherwise empty.

@@ -16,12 +16,22 @@ def _remove(group: Path) -> None:
     group.rmdir()
 
 
+def _disable_cpu(control: Path) -> None:
+    with contextlib.suppress(OSError):  # The kernel refuses if another group passes it on by now.
+        control.write_text("-cpu")
+
+
 @contextlib.contextmanager
 def cpu_limits() -> Iterator[Limit]:
     """Needs root. The limited processes must end inside the `with` block."""
     root = Path("/sys/fs/cgroup")
     v2 = (root / "cgroup.controllers").exists()
     with contextlib.ExitStack() as stack:
+        control = root / "cgroup.subtree_control"
+        if v2 and "cpu" not in control.read_text().split():
+            control.write_text("+cpu")
+            stack.callback(_disable_cpu, control)
+
         def limit(cores: float, pids: list[int]) -> None:
             group = Path(tempfile.mkdtemp(prefix="decree-", dir=root if v2 else root / "cpu"))
             stack.callback(_remove, group)
