@@ -111,8 +111,18 @@ def copy_licences(prefix: Path, libraries: dict[str, Path], target: Path) -> Non
 
 
 def adapt_service(unit: Path) -> None:
-    """The archive can lie anywhere, so systemd has to search for the program."""
-    unit.write_text(unit.read_text().replace("ExecStart=/usr/bin/decreed", "ExecStart=decreed"))
+    """The archive can lie anywhere, so systemd has to search for the program. It would report the
+    manual page as missing."""
+    text = unit.read_text().replace("ExecStart=/usr/bin/decreed", "ExecStart=decreed")
+    unit.write_text(text.replace("Documentation=man:decreed(8)\n", ""))
+
+
+def refuse_debug_mode(header: Path) -> None:
+    """It changes the layout of containers without a link error, and find_package does not see the
+    definitions of a target."""
+    with header.open("a") as file:
+        file.write('\n#ifdef _GLIBCXX_DEBUG\n'
+                   '#error "With _GLIBCXX_DEBUG, build Decree from source."\n#endif\n')
 
 
 def build_wheel(python: Path, work: Path, target: Path) -> None:
@@ -147,6 +157,7 @@ def main(build: Path, output: Path) -> None:
             run("cmake", "--install", build, "--prefix", root, "--component", component)
         glibc = oldest_glibc(bundle(root, prefix, libraries, private_names(own_libraries)))
         adapt_service(root / "lib/systemd/system/decreed.service")
+        refuse_debug_mode(root / "include/decree/types.h")
         copy_licences(prefix, libraries, root / "share/licenses")
         copy_manual(SOURCE, root)
         build_wheel(prefix / "bin/python3", Path(work, "python"), root / "share")

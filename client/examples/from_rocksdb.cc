@@ -31,7 +31,9 @@ std::unique_ptr<Db> OpenSource(const std::string& path) {
   if (families.size() > 1) {
     throw std::runtime_error("the database has several column families; give each a key prefix");
   }
-  const rocksdb::Options options;  // Add your comparator and merge operator here.
+  rocksdb::Options options;  // Add your merge operator here.
+  // By default, RocksDB silently drops its log from the first record that it cannot apply.
+  options.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
   std::unique_ptr<Db> db;
   if constexpr (requires { Db::OpenForReadOnly(options, path, &db); }) {
     Check(Db::OpenForReadOnly(options, path, &db));

@@ -319,7 +319,7 @@ TEST_F(CApiTest, BadOptionsAndSizesAreErrors) {
   const decree_scan_options_t pages{.struct_size = sizeof pages, .page_rows = 10'001};
   decree_iterator_t* rows = nullptr;
   ExpectInvalid(decree_scan(db_, &pages, &rows, Out()), "page_rows");
-  EXPECT_EQ(Execute(), DECREE_INVALID_ARGUMENT) << "the batch is empty";
+  EXPECT_EQ(Execute(), DECREE_OK) << "an empty batch is no error";
   EXPECT_EQ(Get("k"), "not_found");
 }
 

@@ -115,6 +115,11 @@ class ArchiveTest(unittest.TestCase):
             self.assertNotEqual(done.returncode, 0)
             self.assertIn(advice, " ".join(done.stdout.split()))
 
+    def test_the_headers_refuse_the_debug_mode_of_libstdcxx(self):
+        done = subprocess.run(["g++", "-std=c++20", "-D_GLIBCXX_DEBUG", "-M",
+                               self.prefix / "include/decree/types.h"], capture_output=True)
+        self.assertIn(b"build Decree from source", done.stderr)
+
     def test_a_program_shares_no_bundled_symbol_and_can_copy_its_rocksdb(self):
         project = Project(self.root / "migration", self.prefix,
                           block("docs/from-rocksdb.md", "cmake") + BOTH_LINK_ORDERS,
@@ -127,6 +132,8 @@ class ArchiveTest(unittest.TestCase):
             self.assertEqual([binding for binding in bindings if self.crosses(*binding)][:9], [])
         self.assertEqual(project.run("./app", "source", "copy"),
                          "copied and compared 1000000 keys\n")
+        project.run("./decree_first", "--merge", "10")
+        self.assertIn("error: ", project.attempt("./app", "source", "copy").stdout)
 
     def crosses(self, user, provider, symbol):
         """Whether the program and the archive share more than the API and the runtime."""
@@ -148,6 +155,7 @@ class ArchiveTest(unittest.TestCase):
     def test_the_manuals_commands_install_the_service(self):
         unit = (self.prefix / "lib/systemd/system/decreed.service").read_text()
         self.assertIn("\nExecStart=decreed\n", unit)
+        self.assertNotIn("=man:", unit)
         manual = (SOURCE / "docs/installation.md").read_text()
         copied = re.findall(r"cp /opt/decree/(\S+)", manual)
         self.assertEqual([(self.prefix / name).is_file() for name in copied], [True, True])

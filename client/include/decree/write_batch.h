@@ -69,7 +69,7 @@ class WriteBatch {
   }
 
   std::size_t size() const { return ops_.size(); }  // operations, checks too
-  bool empty() const { return ops_.empty(); }       // then Client::Batch does nothing
+  bool empty() const { return ops_.empty(); }       // then Client::Batch always succeeds
   void Clear() { ops_.clear(); }                    // to be filled anew
 
   // Of an operation.

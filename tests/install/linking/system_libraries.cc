@@ -1,9 +1,10 @@
 // Uses the system's RocksDB, gflags, OpenSSL, zlib and curl beside the archive's libraries.
-//   system_libraries KEYS    leaves so many keys in the RocksDB database "source"
+//   system_libraries [--merge] KEYS    leaves so many keys in the RocksDB database "source"
 #include <curl/curl.h>
 #include <gflags/gflags.h>
 #include <openssl/ssl.h>
 #include <rocksdb/db.h>
+#include <rocksdb/merge_operator.h>
 #include <zlib.h>
 
 #include <iostream>
@@ -12,11 +13,25 @@
 #include "decree/c.h"
 #include "decree/node.h"
 
+// NOLINTNEXTLINE: the macro's names and static objects are those of gflags.
+DEFINE_bool(merge, false, "Leave a merge in the log, which cannot be read without its operator");
+
 namespace {
+
+struct KeepNewest : rocksdb::AssociativeMergeOperator {
+  bool Merge(const rocksdb::Slice& /*key*/, const rocksdb::Slice* /*old*/,
+             const rocksdb::Slice& value, std::string* merged,
+             rocksdb::Logger* /*logger*/) const override {
+    *merged = value.ToString();
+    return true;
+  }
+  const char* Name() const override { return "KeepNewest"; }
+};
 
 bool FillRocksDb(int keys) {
   rocksdb::Options options;
   options.create_if_missing = true;
+  options.merge_operator = std::make_shared<KeepNewest>();
   rocksdb::DB* opened = nullptr;
   if (!rocksdb::DB::Open(options, "source", &opened).ok()) return false;
   const std::unique_ptr<rocksdb::DB> db(opened);
@@ -24,7 +39,8 @@ bool FillRocksDb(int keys) {
   for (int i = 0; i < keys; ++i) {
     if (!batch.Put("key" + std::to_string(10'000'000 + i), std::to_string(i)).ok()) return false;
   }
-  return db->Write({}, &batch).ok() && db->Flush({}).ok();
+  if (!db->Write({}, &batch).ok() || !db->Flush({}).ok()) return false;
+  return !FLAGS_merge || db->Merge({}, "merged", "1").ok();
 }
 
 // The library's exceptions, error category and callbacks must work in a program that was compiled
