@@ -3,13 +3,12 @@
 Rows prefix-delete-1 and prefix-delete-64 delete 400,000 keys beside puts over that many
 connections. Row bulk covers imports and smaller deletes, and bulk-alone runs without a writer.
 """
-import contextlib
-import subprocess
 import time
 from collections.abc import Callable, Iterator
 
 from . import records, wrk
 from .cluster import Cluster
+from .intervals import seconds_of
 from .report import Figure, at_least, at_most
 from .subject import Subject
 
@@ -29,14 +28,7 @@ def _delete_by_http(cluster: Cluster, prefix: str) -> Callable[[], object]:
 
 
 def _delete_by_cli(subject: Subject, cluster: Cluster, prefix: str) -> Callable[[], object]:
-    return lambda: subprocess.run(subject.cli(cluster, "del", "--prefix", prefix), check=True,
-                                  capture_output=True)
-
-
-def _seconds(job: Callable[[], object]) -> float:
-    started = time.monotonic()
-    job()
-    return time.monotonic() - started
+    return lambda: subject.command(cluster, "del", "--prefix", prefix)
 
 
 def _writer(cluster: Cluster, connections: int, seconds: int) -> wrk.Load:
@@ -51,7 +43,7 @@ def _beside_writer(cluster: Cluster, connections: int,
     for kind, (job, keys) in jobs.items():
         with _writer(cluster, connections, wrk.UNTIL_STOPPED) as load:
             time.sleep(_CONNECT_S)
-            seconds = _seconds(job)
+            seconds = seconds_of(job)
             result = load.stop()
         name = f"{kind} beside {connections} connections"
         puts = max(0, result.requests - result.failed - before * _CONNECT_S)
@@ -60,25 +52,17 @@ def _beside_writer(cluster: Cluster, connections: int,
         yield Figure(f"{name}: keys/s", keys / seconds)
 
 
-@contextlib.contextmanager
-def _new_cluster(subject: Subject) -> Iterator[Cluster]:
-    with subject.temporary_cluster(subject.sizes.shards) as cluster:
-        cluster.grow_to_three()
-        cluster.set_balancer(False)
-        subject.fill(cluster, records.tsv(range(_WRITTEN_KEYS), 256))
-        yield cluster
-
-
 def alone(subject: Subject) -> Iterator[Figure]:
     keys = subject.sizes.bulk_keys
-    with _new_cluster(subject) as cluster:
-        yield Figure("import alone: keys/s", keys / _seconds(_import(subject, cluster, "a/", keys)))
-        yield Figure("prefix delete alone: keys/s", keys / _seconds(_delete_by_http(cluster, "a/")))
+    with subject.settled_cluster(balancer=False, keys=_WRITTEN_KEYS) as cluster:
+        for name, job in (("import", _import(subject, cluster, "a/", keys)),
+                          ("prefix delete", _delete_by_http(cluster, "a/"))):
+            yield Figure(f"{name} alone: keys/s", keys / seconds_of(job))
 
 
 def delete(connections: int, subject: Subject) -> Iterator[Figure]:
     keys = subject.sizes.bulk_keys
-    with _new_cluster(subject) as cluster:
+    with subject.settled_cluster(balancer=False, keys=_WRITTEN_KEYS) as cluster:
         _import(subject, cluster, "a/", keys)()
         yield from _beside_writer(cluster, connections,
                                   {"prefix delete": (_delete_by_http(cluster, "a/"), keys)})
@@ -87,7 +71,7 @@ def delete(connections: int, subject: Subject) -> Iterator[Figure]:
 def all_kinds(subject: Subject) -> Iterator[Figure]:
     """With fewer keys each, so that all combinations take under a minute."""
     keys = subject.sizes.bulk_keys // 8
-    with _new_cluster(subject) as cluster:
+    with subject.settled_cluster(balancer=False, keys=_WRITTEN_KEYS) as cluster:
         for connections in _CONNECTIONS:
             http, cli = f"http{connections}/", f"cli{connections}/"
             _import(subject, cluster, cli, keys)()

@@ -12,7 +12,7 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 
-from . import intervals, records, valkey
+from . import intervals, valkey
 from .cluster import Cluster
 from .cpu_limits import Limit, cpu_limits
 from .node import Node, wait_until
@@ -35,23 +35,18 @@ def _start_load(subject: Subject, system: str, ports: Sequence[object]) -> inter
 
 
 def load_nodes(subject: Subject, nodes: list[Node], http: bool = True) -> intervals.Load:
-    ports = [(node.http if http else node.rpc).rpartition(":")[2] for node in nodes]
-    return _start_load(subject, "http" if http else "decree", ports)
+    return _start_load(subject, "http" if http else "decree", [node.port(http) for node in nodes])
 
 
 @contextlib.contextmanager
 def three_nodes(subject: Subject, shards: int, limit: Limit, cores: float) -> Iterator[Cluster]:
     with subject.temporary_cluster(shards) as cluster:
-        subject.fill(cluster, records.tsv(range(_keys(subject)), subject.sizes.value_bytes))
-        cluster.grow_to_three()
+        subject.fill_keys(cluster, _keys(subject), subject.sizes.value_bytes)
+        cluster.grow_to(3)
         for node in cluster.nodes:
             limit(cores, [node.pid])
         with locked_tables(cluster):
             yield cluster
-
-
-def _allow_splits(cluster: Cluster) -> None:
-    cluster.entry.admin("settings", "PATCH", {"split": "on"})
 
 
 def _moves_have_ended(cluster: Cluster) -> bool:
@@ -72,18 +67,15 @@ class Join:
     def _compare(self, subject: Subject, old: intervals.Load, join: Callable[[], intervals.Load],
                  rebalance: Callable[[], object]) -> Iterator[Figure]:
         period_s = subject.sizes.capacity_period_s
-        with contextlib.closing(old):
+        with old:
             for periods in (3, 2):
-                time.sleep(periods * period_s)
-                old.next_interval()
+                intervals.end_interval_after(periods * period_s, old)
             began = time.monotonic()
-            with contextlib.closing(join()) as new:
+            with join() as new:
                 rebalance()
                 seconds = time.monotonic() - began
                 for periods in (1, 2):
-                    time.sleep(periods * period_s)
-                    old.next_interval()
-                    new.next_interval()
+                    intervals.end_interval_after(periods * period_s, old, new)
                 of_old, of_new = old.finish(), new.finish()
         before, after = of_old[1].rate, of_old[3].rate + of_new[1].rate
         yield Figure(f"{self.name}: requests/s before", before)
@@ -101,7 +93,7 @@ class Join:
                 nonlocal joined
                 joined = time.time()
                 if self.shards == 1:
-                    _allow_splits(cluster)
+                    cluster.configure(split="on")
                 for _ in range(3):
                     limit(_CORES, [cluster.add_node().pid])
                 return load_nodes(subject, cluster.nodes[3:], self.http)
@@ -110,7 +102,7 @@ class Join:
                 subject, load_nodes(subject, cluster.nodes, self.http), join,
                 lambda: wait_until("the moves end", lambda: _moves_have_ended(cluster), 900,
                                    every=1))
-            ended_ms = max(move["finished"] or 0 for move in cluster.entry.admin("moves")["moves"]
+            ended_ms = max(move["finished"] or 0 for move in cluster.moves()
                            if move["kind"] != "split")
             yield Figure(f"{self.name}: s until the last move", ended_ms / 1000 - joined)
 
@@ -136,13 +128,10 @@ def auto_saturated(subject: Subject) -> Iterator[Figure]:
     period_s = subject.sizes.capacity_period_s
     with cpu_limits() as limit, three_nodes(subject, 1, limit, _CORES) as auto, three_nodes(
             subject, 4, limit, _CORES) as fixed, contextlib.ExitStack() as stack:
-        _allow_splits(auto)
-        loads = [stack.enter_context(contextlib.closing(load_nodes(subject, cluster.nodes)))
-                 for cluster in (auto, fixed)]
+        auto.configure(split="on")
+        loads = [stack.enter_context(load_nodes(subject, one.nodes)) for one in (auto, fixed)]
         for periods in (24, 6):
-            time.sleep(periods * period_s)
-            for load in loads:
-                load.next_interval()
+            intervals.end_interval_after(periods * period_s, *loads)
         of_auto, of_fixed = (load.finish() for load in loads)
         yield Figure("saturated auto: shards", len(auto.shards()))
     yield Figure("saturated auto: requests/s", of_auto[1].rate)

@@ -55,13 +55,16 @@ class Cluster:
         node.start(*join, *flags)
         return node
 
-    def grow_to_three(self, timeout_s: float = 300) -> None:
-        while len(self.nodes) < 3:
+    def grow_to(self, nodes: int, timeout_s: float = 300) -> None:
+        while len(self.nodes) < nodes:
             self.add_node()
         self.wait_until_settled(timeout_s=timeout_s)
 
+    def configure(self, **settings: object) -> None:
+        self.entry.admin("settings", "PATCH", settings)
+
     def set_balancer(self, on: bool) -> None:
-        self.entry.admin("settings", "PATCH", {"rebalance": "on" if on else "off"})
+        self.configure(rebalance="on" if on else "off")
 
     def _status(self, node: Node) -> dict[str, Any]:
         return dict(next(e for e in self.entry.admin("nodes")["nodes"] if e["id"] == node.id))
@@ -89,6 +92,9 @@ class Cluster:
 
     def shards(self) -> list[dict[str, Any]]:
         return list(self.entry.admin("shards")["shards"])
+
+    def moves(self) -> list[dict[str, Any]]:
+        return list(self.entry.admin("moves")["moves"])
 
     def key_count(self) -> int:
         """As of the nodes' last reports, which are up to 500 ms old."""
@@ -139,8 +145,11 @@ class Cluster:
     def delayed_reads(self) -> int:
         return int(struct.unpack("qq", self._control.read_bytes())[1])
 
+    def pids(self) -> list[int]:
+        return [node.pid for node in self.nodes]
+
     def cpu_seconds(self) -> float:
-        return sum(process_cpu_seconds(node.pid) for node in self.nodes)
+        return sum(map(process_cpu_seconds, self.pids()))
 
     def peak_rss_mib(self) -> float:
         """Of the node that used the most."""

@@ -8,7 +8,6 @@ import contextlib
 import itertools
 import json
 import struct
-import subprocess
 import time
 from collections.abc import Iterator
 
@@ -29,7 +28,7 @@ def _slow_cluster(subject: Subject, shards: int) -> Iterator[Cluster]:
         faults.write_bytes(bytes(32))
         wrapper = ["env", f"LD_PRELOAD={library}", f"DECREE_FAULTS={faults}"]
         with subject.temporary_cluster(shards, wrapper) as cluster:
-            cluster.grow_to_three()
+            cluster.grow_to(3)
             with faults.open("r+b") as file:
                 file.write(struct.pack("q", _SYNC_DELAY_US))
             yield cluster
@@ -61,11 +60,10 @@ def backup_pause(shards: int, target_ms: int, subject: Subject) -> Iterator[Figu
     with _slow_cluster(subject, shards) as cluster, subject.scratch() as directory:
         with wrk.Load(cluster.entry.http, "transfer", 8, wrk.UNTIL_STOPPED, 10_000) as transfers:
             time.sleep(subject.sizes.seconds)
-            command = subject.cli(cluster, "backup", str(directory / "backup"), "-o", "json")
-            backup = json.loads(subprocess.check_output(command))
+            backup = subject.command(cluster, "backup", str(directory / "backup"), "-o", "json")
             failed = transfers.stop().failed
     yield Figure(f"backup of {shards} shards: transactions paused, ms",
-                 backup["transactions_paused_ms"], at_most(target_ms))
+                 json.loads(backup)["transactions_paused_ms"], at_most(target_ms))
     yield Figure(f"backup of {shards} shards: failed transfers", failed, at_most(0))
 
 

@@ -65,20 +65,6 @@ def _measure(subject: Subject, cluster: Cluster, one_shard: bool,
     yield Figure(f"{name}: s until all are deleted", math.inf if left else ended - expiry)
 
 
-def _on_new_cluster(subject: Subject, one_shard: bool, connections: int = 64) -> Iterator[Figure]:
-    with subject.temporary_cluster(subject.sizes.shards) as cluster:
-        cluster.grow_to_three()
-        subject.fill(cluster, records.tsv(range(_WRITTEN_KEYS), 256))
+def measure(subject: Subject, one_shard: bool = False, connections: int = 64) -> Iterator[Figure]:
+    with subject.settled_cluster(keys=_WRITTEN_KEYS) as cluster:
         yield from _measure(subject, cluster, one_shard, connections)
-
-
-def in_one_shard(subject: Subject) -> Iterator[Figure]:
-    yield from _on_new_cluster(subject, one_shard=True)
-
-
-def in_all_shards(subject: Subject) -> Iterator[Figure]:
-    yield from _on_new_cluster(subject, one_shard=False)
-
-
-def beside_one_connection(subject: Subject) -> Iterator[Figure]:
-    yield from _on_new_cluster(subject, one_shard=False, connections=1)

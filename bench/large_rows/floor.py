@@ -49,9 +49,8 @@ class Case(NamedTuple):
     def _run(self, subject: Subject, address: str,
              cpu_seconds: Callable[[], float]) -> tuple[wrk.Result, float]:
         """With the servers' CPU time per request, in microseconds."""
-        sizes, before = subject.sizes, cpu_seconds()
-        result = wrk.Load(address, self.kind, self.connections, sizes.seconds, sizes.keys,
-                          sizes.value_bytes).wait()
+        seconds, before = subject.sizes.seconds, cpu_seconds()
+        result = subject.load(self.kind, seconds, self.connections, address=address).wait()
         return result, 1e6 * (cpu_seconds() - before) / result.requests
 
     def _headline(self, result: wrk.Result) -> tuple[str, float]:

@@ -13,7 +13,7 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-from . import records, wrk
+from . import wrk
 from .cluster import Cluster
 from .failover import restart_s
 from .node import process_cpu_seconds, resident_mib, wait_until
@@ -34,9 +34,9 @@ def _key_count(shards: int) -> int:
 def _flushed_cluster(subject: Subject, shards: int) -> Iterator[Cluster]:
     """Nodes that join after the writes get each shard as a snapshot, which flushes both ends."""
     with subject.temporary_cluster(shards, ["prlimit", f"--nofile={_OPEN_FILES}"]) as cluster:
-        subject.fill(cluster, records.tsv(range(_key_count(shards)), 16))
+        subject.fill_keys(cluster, _key_count(shards), 16)
         wait_until("every shard has a key", lambda: all(s["keys"] for s in cluster.shards()), 30)
-        cluster.grow_to_three(timeout_s=1800)
+        cluster.grow_to(3, timeout_s=1800)
         for node in cluster.nodes:
             if (flushed := len(node.table_bytes())) != shards:
                 raise RuntimeError(f"{node.data.name} has tables for {flushed} of {shards} shards")
@@ -65,7 +65,7 @@ def idle_cpu(subject: Subject) -> Iterator[Figure]:
     with _flushed_cluster(subject, shards) as cluster:
         time.sleep(_SLEEP_AFTER_S + 2)
         _await_closed_databases(cluster, shards)
-        percent = _cpu_percent([node.pid for node in cluster.nodes], subject.sizes.idle_s)
+        percent = _cpu_percent(cluster.pids(), subject.sizes.idle_s)
         name = f"{shards:,} idle shards"
         yield Figure(f"{name}: CPU of the busiest node, % of a core", max(percent), _CPU_TARGET)
         yield Figure(f"{name}: CPU per node, % of a core", sum(percent) / len(percent))

@@ -55,16 +55,31 @@ class Load:
         with self._process:
             self._process.kill()
 
+    def __enter__(self) -> "Load":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+def end_interval_after(seconds: float, *loads: Load) -> None:
+    time.sleep(seconds)
+    for load in loads:
+        load.next_interval()
+
+
+def seconds_of(job: Callable[[], object]) -> float:
+    started = time.monotonic()
+    job()
+    return time.monotonic() - started
+
 
 def measure(load: Load, warm_up_s: float, seconds: float) -> Interval:
     """Runs and closes the load. Failures during the warm-up count."""
-    try:
-        time.sleep(warm_up_s)
-        load.next_interval()
+    with load:
+        end_interval_after(warm_up_s, load)
         time.sleep(seconds)
         warm_up, measured = load.finish()
-    finally:
-        load.close()
     return measured._replace(failed=warm_up.failed + measured.failed)
 
 

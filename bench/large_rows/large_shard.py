@@ -11,7 +11,6 @@ Row one-shard: one node imports 1 GB in random order, into one shard and into 64
 counted once compactions have ended. The node is then killed under saturated puts, and timed until
 it answers a scan of all shards.
 """
-import contextlib
 import functools
 import random
 import statistics
@@ -19,7 +18,7 @@ import time
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
-from . import records, wrk
+from . import intervals, records, wrk
 from .cluster import Cluster
 from .node import wait_until
 from .report import Figure, at_least, at_most
@@ -43,7 +42,7 @@ LARGE = Writers("busy-large", _LARGE_VALUE_BYTES, False)
 
 
 def _shard_moves(cluster: Cluster) -> list[dict[str, Any]]:
-    moves = [move for move in cluster.entry.admin("moves")["moves"] if move["shard"] == 0]
+    moves = [move for move in cluster.moves() if move["shard"] == 0]
     return sorted(moves, key=lambda move: int(move["id"]))
 
 
@@ -67,12 +66,10 @@ def _replace_node(subject: Subject, cluster: Cluster, writers: Writers, keys: in
     cluster.add_node()
     rate = None
     if writers.paced:
-        cluster.entry.admin("settings", "PATCH", {"move_rate_bytes_per_s": _PACED_COPY_BYTES_PER_S})
+        cluster.configure(move_rate_bytes_per_s=_PACED_COPY_BYTES_PER_S)
         rate = _PACED_COPY_BYTES_PER_S // 2 // writers.value_bytes
-    with contextlib.closing(
-            subject.start_load(cluster, keys, writers.value_bytes, 100, rate=rate)) as load:
-        time.sleep(subject.sizes.control_s)
-        load.next_interval()
+    with subject.start_load(cluster, keys, writers.value_bytes, 100, rate=rate) as load:
+        intervals.end_interval_after(subject.sizes.control_s, load)
         if cause == "drain":
             cluster.entry.admin(f"nodes/{leaving.id}:drain", "POST", {})
         else:
@@ -97,12 +94,11 @@ def _replace_node(subject: Subject, cluster: Cluster, writers: Writers, keys: in
 def move(writers: Writers, subject: Subject) -> Iterator[Figure]:
     keys = (subject.sizes.large_shard_mib << 20) // writers.value_bytes
     with subject.temporary_cluster(1, flags=["--memory", f"{_MEMORY_MIB}MiB"]) as cluster:
-        subject.fill(cluster, records.tsv(range(keys), writers.value_bytes))
+        subject.fill_keys(cluster, keys, writers.value_bytes)
         usual_rate = cluster.entry.admin("settings")["move_rate_bytes_per_s"]
-        cluster.entry.admin("settings", "PATCH", {"move_rate_bytes_per_s": 1 << 30})
-        cluster.grow_to_three(_MOVE_TIMEOUT_S)
-        cluster.entry.admin("settings", "PATCH", {"rebalance": "off", "dead_node_delay_s": 5,
-                                                  "move_rate_bytes_per_s": usual_rate})
+        cluster.configure(move_rate_bytes_per_s=1 << 30)
+        cluster.grow_to(3, _MOVE_TIMEOUT_S)
+        cluster.configure(rebalance="off", dead_node_delay_s=5, move_rate_bytes_per_s=usual_rate)
         for cause in ("drain", "repair"):
             yield from _replace_node(subject, cluster, writers, keys, cause)
 

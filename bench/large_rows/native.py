@@ -14,7 +14,6 @@ shard is slower because its leader takes every request.
 """
 import json
 import statistics
-import subprocess
 from collections.abc import Iterator
 from typing import Any
 
@@ -31,10 +30,10 @@ _SHARDS_IN_FLIGHT = (64, 1000)
 def _bench(subject: Subject, cluster: Cluster, kind: str, keys: int,
            *in_flight: int) -> list[dict[str, Any]]:
     """One run per concurrency, with the build's own client. Writing the keys is the warm-up."""
-    report = subprocess.check_output(subject.cli(
+    report = subject.command(
         cluster, "-o", "json", "bench", kind, "--keys", str(keys), "--value-bytes",
         str(subject.sizes.value_bytes), "--seconds", str(subject.sizes.seconds), "--warm-up", "0",
-        "--in-flight", ",".join(map(str, in_flight))))
+        "--in-flight", ",".join(map(str, in_flight)))
     return [result["runs"][0] for result in json.loads(report)["results"]]
 
 

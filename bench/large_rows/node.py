@@ -1,4 +1,5 @@
 """What benchmarks add to a node of the harness: ports that outlive a run, and measurements."""
+import contextlib
 import functools
 import http.client
 import json
@@ -27,6 +28,16 @@ def resident_mib(pid: int, field: str = "VmRSS") -> float:
     return int(Path(f"/proc/{pid}/status").read_text().split(f"{field}:")[1].split()[0]) / 1024
 
 
+def allocated_mib(directory: Path) -> float:
+    """A file with several hard links counts once."""
+    blocks = {}
+    for file in directory.rglob("*"):
+        with contextlib.suppress(FileNotFoundError):  # compacted meanwhile
+            status = file.stat()
+            blocks[status.st_ino] = status.st_blocks
+    return sum(blocks.values()) * 512 / 2**20
+
+
 class Node:
     def __init__(self, harness_cluster: Any, number: int) -> None:
         self.number = number
@@ -53,6 +64,9 @@ class Node:
             raise RuntimeError(f"{self.data.name} exited with status "
                                f"{self._node.process.returncode}: {' '.join(problems[-2:])}")
         return int(self._node.process.pid)
+
+    def port(self, http: bool = True) -> int:
+        return int(self._node.http if http else self._node.rpc)
 
     def start(self, *flags: str) -> None:
         """Only the first start waits until the node is registered."""

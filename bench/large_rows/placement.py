@@ -101,8 +101,8 @@ def steady(subject: Subject) -> Iterator[Figure]:
     keys = subject.sizes.keys // 5
     unhealthy: set[int] = set()
     with subject.temporary_cluster(subject.sizes.shards) as cluster:
-        subject.fill(cluster, records.tsv(range(keys), 256))
-        cluster.grow_to_three()
+        subject.fill_keys(cluster, keys)
+        cluster.grow_to(3)
         cluster.add_and_fill()
         cluster.wait_until_settled()
         slot = cluster.last_decree_slot()

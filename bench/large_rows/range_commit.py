@@ -1,10 +1,9 @@
 """How long puts wait beside the commit of a transaction that has counted a large range."""
 import json
-import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
-from . import records
+from .intervals import seconds_of
 from .node import Node
 from .report import Figure, at_most
 from .subject import Subject
@@ -16,9 +15,7 @@ _MAX_RANGE_KEYS = 10_000
 
 
 def _milliseconds(node: Node, method: str, path: str, body: bytes) -> float:
-    started = time.monotonic()
-    node.call(method, f"{path}?timeout=60s", body)
-    return (time.monotonic() - started) * 1000
+    return 1000 * seconds_of(lambda: node.call(method, f"{path}?timeout=60s", body))
 
 
 def _commit_beside_puts(node: Node) -> tuple[float, float]:
@@ -40,12 +37,10 @@ def _commit_beside_puts(node: Node) -> tuple[float, float]:
 def measure(subject: Subject) -> Iterator[Figure]:
     for name, value_bytes, shards in _CASES:
         keys = min(subject.sizes.range_mb * 1_000_000 // value_bytes, _MAX_RANGE_KEYS)
-        with subject.temporary_cluster(shards) as cluster:
-            cluster.grow_to_three()
-            cluster.set_balancer(False)
-            subject.fill(cluster, records.tsv(range(keys), value_bytes), in_flight=64)
+        with subject.settled_cluster(shards, balancer=False, keys=keys, value_bytes=value_bytes,
+                                     in_flight=64) as cluster:
             # Otherwise the flushes of the import would delay the puts.
-            subject.run("decree", "--endpoints", cluster.entry.rpc, "--timeout", "120s", "compact")
+            subject.command(cluster, "--timeout", "120s", "compact")
             commit, put = _commit_beside_puts(cluster.entry)
         label = f"range of {keys * value_bytes / 1e6:g} MB, {name}"
         yield Figure(f"{label}: commit, ms", commit)

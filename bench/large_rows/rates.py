@@ -12,8 +12,9 @@ Row wrk checks the load engine: both send half puts over 48 connections to the t
 """
 import random
 from collections.abc import Iterator
+from typing import NamedTuple
 
-from . import intervals, records, wrk
+from . import intervals, records
 from .report import Figure, Target, at_least, at_most
 from .subject import Subject
 
@@ -21,54 +22,33 @@ SLOW_READ_US = 1000
 _HOT_KEYS = 1000
 
 
-def _rate(subject: Subject, name: str, target: Target | None = None) -> Iterator[Figure]:
-    cluster, kind, slow = subject.cluster, name.split()[-1], name.startswith("slow")
-    delayed = cluster.delayed_reads()
-    cluster.set_read_delay(SLOW_READ_US if slow else 0)
-    result = subject.load(kind, subject.sizes.seconds, 16 if kind == "scan" else 64,
-                          _HOT_KEYS if name.startswith("hot") else None).wait()
-    cluster.set_read_delay(0)
-    yield Figure(f"{name}/s", result.rate, target)
-    yield Figure(f"{name}: failed requests", result.failed, at_most(0))
-    if slow:
-        yield Figure(f"{name}: delayed reads per request",
-                     (cluster.delayed_reads() - delayed) / max(1, result.requests))
+class Rate(NamedTuple):
+    name: str  # The kind of load, after "slow" or "hot".
+    target: Target | None = None
+    relative_to: str | None = None  # the name of an earlier rate; the target is then for the ratio
+
+    def measure(self, subject: Subject) -> Iterator[Figure]:
+        name, target, whole = self
+        cluster, kind, slow = subject.cluster, name.split()[-1], name.startswith("slow")
+        delayed = cluster.delayed_reads()
+        cluster.set_read_delay(SLOW_READ_US if slow else 0)
+        result = subject.load(kind, subject.sizes.seconds, 16 if kind == "scan" else 64,
+                              _HOT_KEYS if name.startswith("hot") else None).wait()
+        cluster.set_read_delay(0)
+        yield Figure(f"{name}/s", result.rate, None if whole else target)
+        yield Figure(f"{name}: failed requests", result.failed, at_most(0))
+        if slow:
+            yield Figure(f"{name}: delayed reads per request",
+                         (cluster.delayed_reads() - delayed) / max(1, result.requests))
+        if whole:
+            yield Figure(f"{name} / {whole}", result.rate / subject.latest[f"{whole}/s"], target)
 
 
-def _ratio(subject: Subject, part: str, whole: str, minimum: float) -> Figure:
-    return Figure(f"{part} / {whole}", subject.latest[f"{part}/s"] / subject.latest[f"{whole}/s"],
-                  at_least(minimum))
-
-
-def hot_put(subject: Subject) -> Iterator[Figure]:
-    yield from _rate(subject, "hot put")
-
-
-def put(subject: Subject) -> Iterator[Figure]:
-    yield from _rate(subject, "put")
-    yield _ratio(subject, "put", "hot put", 0.8)
-
-
-def slow_put(subject: Subject) -> Iterator[Figure]:
-    yield from _rate(subject, "slow put")
-    yield _ratio(subject, "slow put", "put", 0.6)
-
-
-def get(subject: Subject) -> Iterator[Figure]:
-    yield from _rate(subject, "get")
-
-
-def slow_get(subject: Subject) -> Iterator[Figure]:
-    yield from _rate(subject, "slow get")
-    yield _ratio(subject, "slow get", "get", 0.6)
-
-
-def scan(subject: Subject) -> Iterator[Figure]:
-    yield from _rate(subject, "scan", at_least(3, of_release=True))
-
-
-def slow_scan(subject: Subject) -> Iterator[Figure]:
-    yield from _rate(subject, "slow scan", at_least(10, of_release=True))
+GETS = (Rate("get").measure, Rate("slow get", at_least(0.6), "get").measure)
+SCANS = (Rate("scan", at_least(3, of_release=True)).measure,
+         Rate("slow scan", at_least(10, of_release=True)).measure)
+PUTS = (Rate("hot put").measure, Rate("put", at_least(0.8), "hot put").measure,
+        Rate("slow put", at_least(0.6), "put").measure)
 
 
 def import_existing(subject: Subject) -> Iterator[Figure]:
@@ -86,6 +66,6 @@ def import_existing(subject: Subject) -> Iterator[Figure]:
 def beside_wrk(subject: Subject) -> Iterator[Figure]:
     sizes, data = subject.sizes, (subject.sizes.keys, subject.sizes.value_bytes)
     nodes = ",".join(node.http for node in subject.cluster.nodes)
-    theirs = wrk.Load(nodes, "mixed", 48, sizes.seconds, *data).wait().rate
+    theirs = subject.load("mixed", sizes.seconds, 48, address=nodes).wait().rate
     load = subject.start_load(subject.cluster, *data, 50, in_flight=48, http=True)
     yield Figure("rate / wrk's", intervals.measure(load, 0, sizes.seconds).rate / theirs)

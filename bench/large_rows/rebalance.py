@@ -55,16 +55,15 @@ def run_step(cluster: Cluster, action: Callable[[], None]) -> Outcome:
         wait_until("the leaders are balanced", cluster.is_balanced, _TRANSFERS_S, every=0.25)
     cluster.set_balancer(False)  # Nothing may move during a control interval.
     wait_until("the last move has ended", cluster.is_healthy, every=0.25)
-    return outcome(cluster.entry.admin("moves")["moves"], started_ms)
+    return outcome(cluster.moves(), started_ms)
 
 
 def run_steps(subject: Subject, load: intervals.Load, steps: Sequence[Callable[[], Outcome]]
               ) -> tuple[list[intervals.Interval], list[Outcome]]:
     """The intervals are: warm-up, calm, and then each step and another calm one."""
     outcomes = []
-    with contextlib.closing(load):
-        time.sleep(subject.sizes.warm_up_s)
-        load.next_interval()
+    with load:
+        intervals.end_interval_after(subject.sizes.warm_up_s, load)
         time.sleep(subject.sizes.control_s)
         for step in steps:
             load.next_interval(judged=True)
@@ -75,9 +74,7 @@ def run_steps(subject: Subject, load: intervals.Load, steps: Sequence[Callable[[
 
 
 def timed(action: Callable[[], object]) -> Outcome:
-    started = time.monotonic()
-    action()
-    return Outcome(time.monotonic() - started)
+    return Outcome(intervals.seconds_of(action))
 
 
 def figures(name: str, measured: Sequence[intervals.Interval],

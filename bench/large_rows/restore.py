@@ -5,10 +5,8 @@ they are idle again. The store has four fifths of --keys.
 restore-nodes: the rate of a restore into six nodes and into three, with 32 shards and a tenth of
 --keys. Each node has a quota of 0.2 cores, which needs root.
 """
-import contextlib
 import os
 import resource
-import subprocess
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -16,20 +14,11 @@ from pathlib import Path
 from . import records
 from .cluster import Cluster
 from .cpu_limits import cpu_limits
+from .intervals import seconds_of
 from .report import Figure, at_least
 from .subject import Subject
 
 _PRIME = 2_654_435_761  # above any number of keys, so that multiplying permutes them
-
-
-@contextlib.contextmanager
-def _empty_cluster(subject: Subject, shards: int, nodes: int = 3) -> Iterator[Cluster]:
-    with subject.temporary_cluster(shards) as cluster:
-        while len(cluster.nodes) < nodes:
-            cluster.add_node()
-        cluster.wait_until_settled()
-        cluster.set_balancer(False)
-        yield cluster
 
 
 def _write_input(subject: Subject, keys: int, path: Path) -> None:
@@ -39,12 +28,7 @@ def _write_input(subject: Subject, keys: int, path: Path) -> None:
 
 
 def _run(subject: Subject, cluster: Cluster, *arguments: str) -> float:
-    started = time.monotonic()
-    done = subprocess.run(subject.cli(cluster, "--timeout", "60s", *arguments), text=True,
-                          stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
-    if done.returncode != 0:
-        raise RuntimeError(f"decree {arguments[0]} failed: {done.stderr[-300:].strip()}")
-    return time.monotonic() - started
+    return seconds_of(lambda: subject.command(cluster, "--timeout", "60s", *arguments))
 
 
 def _cpu_seconds(cluster: Cluster) -> float:
@@ -67,11 +51,11 @@ def cpu_time(subject: Subject) -> Iterator[Figure]:
     with subject.scratch() as directory:
         rows, backup = directory / "rows.tsv", str(directory / "backup")
         _write_input(subject, subject.sizes.keys * 4 // 5, rows)
-        with _empty_cluster(subject, subject.sizes.shards) as cluster:
+        with subject.settled_cluster(balancer=False) as cluster:
             yield from _measure(subject, cluster, "import", str(rows))
             yield from _measure(subject, cluster, "export", str(directory / "export.jsonl"))
             _run(subject, cluster, "backup", backup)
-        with _empty_cluster(subject, subject.sizes.shards) as cluster:
+        with subject.settled_cluster(balancer=False) as cluster:
             yield from _measure(subject, cluster, "restore", backup)
 
 
@@ -80,11 +64,12 @@ def more_nodes(subject: Subject) -> Iterator[Figure]:
     with subject.scratch() as directory:
         rows, backup = directory / "rows.tsv", str(directory / "backup")
         _write_input(subject, keys, rows)
-        with _empty_cluster(subject, shards, nodes=1) as cluster:
+        with subject.settled_cluster(shards, nodes=1, balancer=False) as cluster:
             _run(subject, cluster, "import", str(rows))
             _run(subject, cluster, "backup", backup)
         for nodes in (3, 6):
-            with cpu_limits() as limit, _empty_cluster(subject, shards, nodes) as cluster:
+            with (cpu_limits() as limit,
+                  subject.settled_cluster(shards, nodes, balancer=False) as cluster):
                 for node in cluster.nodes:
                     limit(0.2, [node.pid])
                 rates[nodes] = keys / _run(subject, cluster, "restore", backup)

@@ -55,8 +55,8 @@ def _moves(scenario: Scenario, valkey: bool = False, default: bool = True) -> Ro
 
 # Rows that disturb the filled cluster come after those that are sensitive to it.
 ROWS = {
-    "get": Row((rates.get, rates.slow_get), filled=True, max_rounds=None),
-    "scan": Row((rates.scan, rates.slow_scan), filled=True, max_rounds=None),
+    "get": Row(rates.GETS, filled=True, max_rounds=None),
+    "scan": Row(rates.SCANS, filled=True, max_rounds=None),
     "cpu-hot": Row((request_cpu.hot_get,), filled=True, max_rounds=None,
                    first=(request_cpu.warm_up,), default=False),
     "cpu": Row(tuple(functools.partial(request_cpu.uniform, kind)
@@ -66,7 +66,7 @@ ROWS = {
     "floor": Row(_beside("floor", [(case.measure_floor, case.measure) for case in floor.CASES]),
                  filled=True, max_rounds=None),
     "latency": Row((native.single_put_filled,), filled=True, max_rounds=None),
-    "put": Row((rates.hot_put, rates.put, rates.slow_put), filled=True, max_rounds=None),
+    "put": Row(rates.PUTS, filled=True, max_rounds=None),
     "range": Row((ranges.measure,), filled=True, max_rounds=None, default=False),
     "range-commit": Row((range_commit.measure,), max_rounds=None, default=False),
     "wrk": Row((rates.beside_wrk,), filled=True, max_rounds=None, default=False),
@@ -108,8 +108,8 @@ ROWS = {
     "move": Row((move.measure,)),
     "deletes": Row((tombstones.measure,)),
     "queue": Row((tombstones.busy_queue,)),
-    "expiry": Row((expiry.in_one_shard, expiry.in_all_shards)),
-    "expiry-1": Row((expiry.beside_one_connection,)),
+    "expiry": Row((functools.partial(expiry.measure, one_shard=True), expiry.measure)),
+    "expiry-1": Row((functools.partial(expiry.measure, connections=1),)),
     "bulk-alone": Row((bulk.alone,), max_rounds=None),
     "bulk": Row((bulk.all_kinds,)),
     "restore": Row((restore.cpu_time,), max_rounds=None, default=False),

@@ -10,24 +10,17 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from . import records
 from .cluster import Cluster
 from .node import process_cpu_seconds
 from .report import Figure
 from .subject import Subject
 
 
-@contextlib.contextmanager
-def _start(subject: Subject, nodes: int) -> Iterator[Cluster]:
+def _start(subject: Subject, nodes: int) -> contextlib.AbstractContextManager[Cluster]:
     """Its shards sleep while other clusters are measured."""
     sizes = subject.sizes
-    with subject.temporary_cluster(sizes.shards, flags=("--sleep-after-ms", "1000")) as cluster:
-        while len(cluster.nodes) < nodes:
-            cluster.add_node()
-        cluster.wait_until_settled()
-        cluster.set_balancer(False)
-        subject.fill(cluster, records.tsv(range(sizes.native_keys), sizes.value_bytes))
-        yield cluster
+    return subject.settled_cluster(nodes=nodes, balancer=False, flags=("--sleep-after-ms", "1000"),
+                                   keys=sizes.native_keys, value_bytes=sizes.value_bytes)
 
 
 def _counters(clusters: list[Cluster]) -> list[float]:
@@ -43,8 +36,8 @@ def measure(subject: Subject) -> Iterator[Figure]:
         clusters = [subject.keep(f"{nodes} nodes, {i}", lambda: _start(subject, nodes))
                     for i in range(count)]
         with contextlib.ExitStack() as stack:
-            loads = [stack.enter_context(contextlib.closing(subject.start_load(
-                one, sizes.native_keys, sizes.value_bytes, puts, in_flight=32 * nodes, http=http)))
+            loads = [stack.enter_context(subject.start_load(
+                one, sizes.native_keys, sizes.value_bytes, puts, in_flight=32 * nodes, http=http))
                 for one in clusters]
             samples = []
             for pause_s in (sizes.warm_up_s, sizes.seconds):

@@ -15,7 +15,7 @@ from typing import Any
 
 from . import distance, wrk
 from .cluster import Cluster
-from .intervals import repeating
+from .intervals import repeating, seconds_of
 from .node import Node, wait_until
 from .report import Figure, at_least, at_most
 from .subject import Subject
@@ -86,9 +86,7 @@ def scan(subject: Subject) -> Iterator[Figure]:
     snapshot = f"snapshot={_take(node)}"
     seconds = {"": 0.0, snapshot: 0.0}
     for query in ("", snapshot, snapshot, ""):
-        began = time.monotonic()
-        sum(1 for _ in _pages(node, query))
-        seconds[query] += time.monotonic() - began
+        seconds[query] += seconds_of(lambda: sum(1 for _ in _pages(node, query)))
     yield Figure("scan in a snapshot: rows/s, to a plain scan", seconds[""] / seconds[snapshot],
                  at_least(0.9))
 
@@ -110,8 +108,7 @@ def audits(subject: Subject) -> Iterator[Figure]:
         cluster.entry.admin("shards/1:split", "POST", {})
         return False
 
-    with subject.temporary_cluster(subject.sizes.shards) as cluster:
-        cluster.grow_to_three()
+    with subject.settled_cluster() as cluster:
         subject.fill(cluster, (b"account%d\t%d\n" % (n, _BALANCE) for n in range(accounts)))
         with wrk.Load(cluster.entry.http, "transfer", 8, wrk.UNTIL_STOPPED, accounts), \
                 repeating(audit, 0.1):

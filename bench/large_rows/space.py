@@ -6,15 +6,14 @@ expired, relative to their size before.
 Rows overwrite-64 and overwrite-256: 190 MiB of large values are overwritten ten times in that many
 shards. The figure is the size of the data directory relative to the live data.
 """
-import contextlib
 import random
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
 from . import records
 from .cluster import Cluster
+from .node import allocated_mib
 from .report import Figure, at_most
 from .subject import Subject
 
@@ -38,10 +37,8 @@ def measure(subject: Subject) -> Iterator[Figure]:
     """The two clusters are loaded in turn, and then wait together."""
     sizes = subject.sizes
     keys = records.batches("removed", sizes.space_keys, one_shard=False)
-    with (subject.temporary_cluster(sizes.space_shards) as deleting,
-          subject.temporary_cluster(sizes.space_shards) as expiring):
-        deleting.grow_to_three()
-        expiring.grow_to_three()
+    with (subject.settled_cluster(sizes.space_shards) as deleting,
+          subject.settled_cluster(sizes.space_shards) as expiring):
         records.put(deleting.entry, keys)
         expired = records.put_expiring(expiring.entry, keys, spare_s=2)
         full = {cluster: _full_bytes(cluster) for cluster in (expiring, deleting)}
@@ -55,33 +52,23 @@ def measure(subject: Subject) -> Iterator[Figure]:
                          100 * held / full[cluster], at_most(20))
 
 
-def _allocated_mib(directory: Path) -> float:
-    blocks = 0
-    for file in directory.rglob("*"):
-        with contextlib.suppress(FileNotFoundError):  # compacted meanwhile
-            blocks += file.stat().st_blocks
-    return blocks * 512 / 2**20
-
-
 def after_overwrites(shard_factor: int, subject: Subject) -> Iterator[Figure]:
     """On one node, because every replica holds the same. It ends when the target is met."""
     sizes = subject.sizes
     shards, live_mib = shard_factor * sizes.shards, sizes.overwritten_mib
     keys = range((live_mib << 20) // _LARGE_VALUE_BYTES)
     value = random.randbytes(_LARGE_VALUE_BYTES)
-    with subject.temporary_cluster(shards) as cluster, ThreadPoolExecutor(8) as pool:
-        node = cluster.entry
-        cluster.wait_until_settled()
-        started = time.monotonic()
+    with subject.settled_cluster(shards, nodes=1) as cluster, ThreadPoolExecutor(8) as pool:
+        node, started = cluster.entry, time.monotonic()
         for _ in range(1 + _OVERWRITES):
             list(pool.map(lambda key: node.call("PUT", f"/v1/kv/{key}?timeout=60s", value), keys))
         ended = time.monotonic()
         name = f"overwrites in {shards} shards"
         yield Figure(f"{name}: MiB/s", (1 + _OVERWRITES) * live_mib / (ended - started))
-        yield Figure(f"{name}: MiB on disk at the end", _allocated_mib(node.data))
-        while ((held := _allocated_mib(node.data)) > _MAX_SPACE_FACTOR * live_mib and
+        yield Figure(f"{name}: MiB on disk at the end", allocated_mib(node.data))
+        while ((held := allocated_mib(node.data)) > _MAX_SPACE_FACTOR * live_mib and
                time.monotonic() < ended + sizes.overwrite_wait_s):
             time.sleep(1)
         yield Figure(f"{name}: idle s", time.monotonic() - ended)
-        yield Figure(f"{name}: then the log, MiB", _allocated_mib(node.data / "log"))
+        yield Figure(f"{name}: then the log, MiB", allocated_mib(node.data / "log"))
         yield Figure(f"{name}: then on disk / live", held / live_mib, at_most(_MAX_SPACE_FACTOR))

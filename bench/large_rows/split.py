@@ -18,12 +18,11 @@ import subprocess
 import threading
 import time
 from collections.abc import Callable, Generator, Iterator
-from pathlib import Path
 from typing import NamedTuple
 
-from . import intervals, records, wrk
+from . import intervals, records
 from .cluster import Cluster
-from .node import wait_until
+from .node import allocated_mib, wait_until
 from .page_cache import locked_tables
 from .rebalance import run_steps, timed
 from .report import Figure, Target, at_least, at_most
@@ -37,16 +36,6 @@ _TIMEOUT_S = 3600
 class _Cost(NamedTuple):
     seconds: float
     cpu_seconds: float
-
-
-def _disk_bytes(directory: Path) -> int:
-    """A file with several hard links counts once."""
-    sizes = {}
-    for file in directory.rglob("*"):
-        with contextlib.suppress(FileNotFoundError):  # compacted meanwhile
-            status = file.stat()
-            sizes[status.st_ino] = status.st_blocks * 512
-    return sum(sizes.values())
 
 
 @contextlib.contextmanager
@@ -91,8 +80,7 @@ def _import(subject: Subject, cluster: Cluster) -> _Cost:
 
 def _missing_keys(subject: Subject, cluster: Cluster) -> int:
     """Reads every key back, and compares the replicas."""
-    subprocess.run(subject.cli(cluster, "--timeout", "600s", "check"), check=True,
-                   capture_output=True)
+    subject.command(cluster, "--timeout", "600s", "check")
     with subprocess.Popen(subject.cli(cluster, "export", "--format", "tsv", "-"),
                           stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as export:
         assert export.stdout
@@ -124,9 +112,8 @@ def _under_load(subject: Subject, cluster: Cluster, name: str, action: Callable[
     yield Figure(f"{name}: s", outcome.seconds)
     yield Figure(f"{name}: control put p99, ms", before)
     yield Figure(f"{name}: put p99 / control", during / before, p99_target)
-    yield Figure(f"{name}: longest write pause, ms", max(
-        move["switch_pause_ms"] or 0 for move in cluster.entry.admin("moves")["moves"]),
-        at_most(100))
+    yield Figure(f"{name}: longest write pause, ms",
+                 max(move["switch_pause_ms"] or 0 for move in cluster.moves()), at_most(100))
     yield Figure(f"{name}: keys miscounted", abs(cluster.key_count() - subject.sizes.keys),
                  at_most(0))
     yield Figure(f"{name}: keys missing or repeated", _missing_keys(subject, cluster), at_most(0))
@@ -137,17 +124,15 @@ def _under_load(subject: Subject, cluster: Cluster, name: str, action: Callable[
 
 def _split(subject: Subject, cluster: Cluster, shards: int) -> Iterator[Figure]:
     name, data, used = f"split to {shards}", cluster.entry.data / "rows", []
-    cluster.grow_to_three()
-    cluster.entry.admin("settings", "PATCH", {"split": "off"})  # The row decides when.
+    cluster.configure(split="off")  # The row decides when.
     imported = _import(subject, cluster)
 
     def split() -> None:
         # The split flushes the rows that are only in the log so far.
-        used.append(max(_disk_bytes(data), cluster.shards()[0]["bytes"]))
-        with intervals.repeating(lambda _: used.append(_disk_bytes(data)), 0.25):
-            subprocess.run(subject.cli(cluster, "shard", "split", "--to", str(shards), "--watch"),
-                           check=True, capture_output=True)
-        used.append(_disk_bytes(data))
+        used.append(max(allocated_mib(data), cluster.shards()[0]["bytes"] / 2**20))
+        with intervals.repeating(lambda _: used.append(allocated_mib(data)), 0.25):
+            subject.command(cluster, "shard", "split", "--to", str(shards), "--watch")
+        used.append(allocated_mib(data))
 
     def target(limit: float) -> Target | None:
         return at_most(limit) if shards == 4 else None
@@ -165,8 +150,8 @@ def _compare(subject: Subject, split: Cluster, fixed: Cluster) -> Iterator[Figur
     sizes = subject.sizes
 
     def rate(cluster: Cluster, kind: str) -> float:
-        return wrk.Load(cluster.entry.http, kind, 16 if kind == "scan" else 64, sizes.seconds,
-                        sizes.keys, sizes.value_bytes).wait().rate
+        return subject.load(kind, sizes.seconds, 16 if kind == "scan" else 64,
+                            address=cluster.entry.http).wait().rate
 
     # A shard records every write for ten minutes after a watch, so both stores need one.
     with _watching(split), _watching(fixed):
@@ -182,16 +167,16 @@ def _compare(subject: Subject, split: Cluster, fixed: Cluster) -> Iterator[Figur
 
 
 def measure(subject: Subject) -> Iterator[Figure]:
-    with subject.temporary_cluster("auto") as cluster:
+    with subject.settled_cluster("auto") as cluster:
         yield from _split(subject, cluster, _SHARDS)
         with subject.temporary_cluster(_SHARDS) as fixed:
             _import(subject, fixed)
-            fixed.grow_to_three(timeout_s=3600)
+            fixed.grow_to(3, timeout_s=3600)
             yield from _compare(subject, cluster, fixed)
 
 
 def measure_four(subject: Subject) -> Iterator[Figure]:
-    with subject.temporary_cluster("auto") as cluster:
+    with subject.settled_cluster("auto") as cluster:
         yield from _split(subject, cluster, 4)
 
 
@@ -214,8 +199,7 @@ def measure_growth(subject: Subject) -> Iterator[Figure]:
                        every=0.5)
 
         cost = yield from _under_load(subject, cluster, "grow", grow, None)
-        last_split = max(move["finished"] for move in cluster.entry.admin("moves")["moves"]
-                         if move["kind"] == "split")
+        last_split = max(move["finished"] for move in cluster.moves() if move["kind"] == "split")
         yield Figure("grow: s until the last split", last_split / 1000 - began[0], at_most(60))
         yield Figure("grow: import, s", imported.seconds)
         yield Figure("grow: time / import", cost.seconds / imported.seconds, at_most(10))
@@ -225,8 +209,7 @@ def measure_import(subject: Subject) -> Iterator[Figure]:
     """Into three nodes."""
     sizes, seconds = subject.sizes, []
     for shards in ("auto", "64"):
-        with subject.temporary_cluster(shards) as cluster:
-            cluster.grow_to_three()
+        with subject.settled_cluster(shards) as cluster:
             seconds.append(_import(subject, cluster).seconds)
     yield Figure("split: records/s imported into auto", sizes.keys / seconds[0])
     yield Figure("split: import into auto / into 64 shards", seconds[1] / seconds[0], at_least(0.8))

@@ -143,10 +143,10 @@ class Subject:
         else:
             self.cluster.add_node("--shards", str(self.sizes.shards))
             # Copying the tables afterwards is much cheaper than replicating each record.
-            seconds = self.fill(self.cluster, records.tsv(range(keys), value_bytes))
+            seconds = self.fill_keys(self.cluster, keys, value_bytes)
             yield Figure("fill: records/s into one node", keys / seconds)
             started = time.monotonic()
-            self.cluster.grow_to_three(timeout_s=3600)
+            self.cluster.grow_to(3, timeout_s=3600)
             marker.touch()
             yield Figure("fill: s to replicate", time.monotonic() - started)
             yield Figure("fill: peak RSS, MiB", self.cluster.peak_rss_mib())
@@ -159,6 +159,14 @@ class Subject:
 
     def cli(self, cluster: Cluster, *arguments: str) -> list[str]:
         return [str(self.build / "decree"), "--endpoints", cluster.entry.rpc, *arguments]
+
+    def command(self, cluster: Cluster, *arguments: str) -> str:
+        """Runs `decree` against the cluster, and returns its output."""
+        done = subprocess.run(self.cli(cluster, *arguments), capture_output=True, text=True)
+        if done.returncode != 0:
+            raise RuntimeError(f"decree {shlex.join(arguments)} failed: "
+                               f"{done.stderr[-300:].strip()}")
+        return done.stdout
 
     def run(self, program: str, *arguments: str, timeout_s: int = 1200) -> str:
         """The output of a program of the build that brings its own store or cluster."""
@@ -188,17 +196,22 @@ class Subject:
         return records.run_import(self.cli(cluster, "--timeout", "60s", "import", "--in-flight",
                                            str(in_flight), "-"), chunks)
 
-    def load(self, kind: str, seconds: int, connections: int = 64,
-             keys: int | None = None) -> wrk.Load:
-        """Starts a load on the filled cluster, by default over all its keys."""
-        return wrk.Load(self.cluster.entry.http, kind, connections, seconds,
+    def fill_keys(self, cluster: Cluster, keys: int, value_bytes: int = 256,
+                  in_flight: int = 2048) -> float:
+        """Imports the keys that the loads use."""
+        return self.fill(cluster, records.tsv(range(keys), value_bytes), in_flight)
+
+    def load(self, kind: str, seconds: int, connections: int = 64, keys: int | None = None,
+             address: str | None = None) -> wrk.Load:
+        """Starts a load, by default on the filled cluster and over all its keys."""
+        return wrk.Load(address or self.cluster.entry.http, kind, connections, seconds,
                         keys or self.sizes.keys, self.sizes.value_bytes)
 
     def start_load(self, cluster: Cluster, keys: int, value_bytes: int, put_percent: int, *,
                    rate: int | None = None, in_flight: int = 64,
                    http: bool = False) -> intervals.Load:
         """Through the native client, or over HTTP at the nodes that exist now."""
-        ports = ",".join((n.http if http else n.rpc).rpartition(":")[2] for n in cluster.nodes)
+        ports = ",".join(str(node.port(http)) for node in cluster.nodes)
         workload = intervals.Workload("http" if http else "decree", ports, keys, value_bytes,
                                       put_percent)
         return intervals.Load(self.tools.load, workload, rate=rate, in_flight=in_flight)
@@ -221,15 +234,11 @@ class Subject:
     def small_cluster(self, keys: int = 0, value_bytes: int = 1, shards: int | None = None,
                       flags: Sequence[str] = ()) -> Cluster:
         """Three nodes with the balancer off, for all rounds of the row."""
-        @contextlib.contextmanager
-        def start() -> Iterator[Cluster]:
-            with self.temporary_cluster(shards or self.sizes.shards, flags=flags) as cluster:
-                cluster.grow_to_three()
-                cluster.set_balancer(False)
-                if keys:
-                    self.fill(cluster, records.tsv(range(keys), value_bytes), in_flight=256)
-                yield cluster
-        return self.keep(f"{keys} keys, {value_bytes} bytes, {shards} shards", start)
+        cluster: Cluster = self.keep(
+            f"{keys} keys, {value_bytes} bytes, {shards} shards",
+            lambda: self.settled_cluster(shards, balancer=False, flags=flags, keys=keys,
+                                         value_bytes=value_bytes, in_flight=256))
+        return cluster
 
     @contextlib.contextmanager
     def scratch(self) -> Iterator[Path]:
@@ -244,6 +253,19 @@ class Subject:
         with self.scratch() as directory, contextlib.closing(
                 Cluster(directory, [*wrapper, *self.decreed(), *flags])) as cluster:
             cluster.add_node("--shards", str(shards))
+            yield cluster
+
+    @contextlib.contextmanager
+    def settled_cluster(self, shards: int | str | None = None, nodes: int = 3, *,
+                        balancer: bool = True, flags: Sequence[str] = (), keys: int = 0,
+                        value_bytes: int = 256, in_flight: int = 2048) -> Iterator[Cluster]:
+        """A temporary cluster, by default with --shards. Its keys are imported last."""
+        with self.temporary_cluster(shards or self.sizes.shards, flags=flags) as cluster:
+            cluster.grow_to(nodes)
+            if not balancer:
+                cluster.set_balancer(False)
+            if keys:
+                self.fill_keys(cluster, keys, value_bytes, in_flight)
             yield cluster
 
     def harness_cluster(self) -> Any:

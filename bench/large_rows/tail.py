@@ -4,9 +4,6 @@ Rows tail-compact and tail-backup run those commands under 1,000 requests/s, hal
 sustained sends saturated puts for --sustained-s, and samples the compaction debt. The relative
 targets refer to release 0.2.0, passed with --against.
 """
-import contextlib
-import functools
-import subprocess
 import time
 from collections.abc import Iterator
 
@@ -21,13 +18,12 @@ _DEBT_SAMPLES = 20
 
 def _beside_command(subject: Subject, name: str, limit: float, *arguments: str) -> Iterator[Figure]:
     cluster, sizes = subject.cluster, subject.sizes
-    run = functools.partial(subprocess.run, subject.cli(cluster, *arguments), check=True,
-                            capture_output=True)
     cluster.set_balancer(False)
     with locked_tables(cluster):
         load = subject.start_load(cluster, sizes.keys, sizes.value_bytes, 50,
                                   rate=sizes.rate or _RATE, http=True)
-        measured, outcomes = run_steps(subject, load, [lambda: timed(run)])
+        measured, outcomes = run_steps(
+            subject, load, [lambda: timed(lambda: subject.command(cluster, *arguments))])
     yield Figure(f"{name}: failed requests", sum(one.failed for one in measured), at_most(0))
     yield Figure(f"{name}: control put p99, ms", measured[1].put_p99_ms)
     yield Figure(f"{name}: put p99, ms", measured[2].put_p99_ms,
@@ -47,8 +43,7 @@ def backup(subject: Subject) -> Iterator[Figure]:
 def sustained_puts(subject: Subject) -> Iterator[Figure]:
     cluster, sizes = subject.cluster, subject.sizes
     debts = []
-    load = subject.start_load(cluster, sizes.keys, sizes.value_bytes, 100, http=True)
-    with contextlib.closing(load):
+    with subject.start_load(cluster, sizes.keys, sizes.value_bytes, 100, http=True) as load:
         for _ in range(_DEBT_SAMPLES):
             time.sleep(sizes.sustained_s / _DEBT_SAMPLES)
             debts.append(cluster.metric("decree_disk_pending_compaction_bytes") / 2**20)

@@ -44,11 +44,8 @@ def _sample(node: Node) -> Sample:
 
 def measure(subject: Subject) -> Iterator[Figure]:
     sizes = subject.sizes
-    with subject.temporary_cluster(sizes.shards) as cluster:
-        cluster.grow_to_three()
-        # Reads go to the queue's leader, whose worker skips the tombstones. It must stay leader.
-        cluster.entry.admin("settings", "PATCH", {"rebalance": "off"})
-        subject.fill(cluster, records.tsv(range(_OTHER_KEYS), 256))
+    # Reads go to the queue's leader, whose worker skips the tombstones. It must stay leader.
+    with subject.settled_cluster(balancer=False, keys=_OTHER_KEYS) as cluster:
         keys = records.batches("queue", sizes.removed_keys, one_shard=True)
         records.put(cluster.entry, keys)
         last = cluster.entry.call("PUT", "/v1/kv/%7Bqueue%7D%2Flast", records.random_text(256))

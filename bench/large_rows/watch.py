@@ -17,7 +17,7 @@ import socket
 import time
 from collections.abc import Iterator, Sequence
 
-from . import etcd, harness, wrk
+from . import etcd, harness
 from .cluster import Cluster
 from .node import resident_mib
 from .report import Figure, at_most
@@ -30,7 +30,7 @@ _CONNECTS_AT_ONCE = 100
 def _ports(servers: Servers) -> list[int]:
     if isinstance(servers, etcd.Etcd):
         return servers.ports
-    return [int(node.http.rpartition(":")[2]) for node in servers.nodes]
+    return [node.port() for node in servers.nodes]
 
 
 def _base64(text: str) -> str:
@@ -105,14 +105,14 @@ def _delays_ms(servers: Servers, watchers: int, puts: int) -> list[float]:
     return sorted(delays)
 
 
-def _idle(subject: Subject, servers: Servers, pids: Sequence[int]) -> tuple[float, float]:
+def _idle(subject: Subject, servers: Servers) -> tuple[float, float]:
     """Cores, and KiB per watcher."""
     def cores(seconds: float) -> float:
         before = servers.cpu_seconds()
         time.sleep(seconds)
         return (servers.cpu_seconds() - before) / seconds
 
-    sizes = subject.sizes
+    sizes, pids = subject.sizes, servers.pids()
     time.sleep(sizes.idle_s / 2)
     alone, mib = cores(sizes.idle_s / 2), sum(map(resident_mib, pids))
     with _watching(servers, [f"cfg{number}" for number in range(sizes.watchers)]) as streams:
@@ -120,13 +120,6 @@ def _idle(subject: Subject, servers: Servers, pids: Sequence[int]) -> tuple[floa
         added = cores(2 * sizes.idle_s) - alone  # A shard renews its history every 20 s.
         harness.expect(not any(map(_has_ended, streams)), "an idle stream has ended")
         return added, (sum(map(resident_mib, pids)) - mib) * 1024 / sizes.watchers
-
-
-@contextlib.contextmanager
-def _three_nodes(subject: Subject, shards: int) -> Iterator[Cluster]:
-    with subject.temporary_cluster(shards) as cluster:
-        cluster.grow_to_three()
-        yield cluster
 
 
 @contextlib.contextmanager
@@ -138,14 +131,14 @@ def _three_members(subject: Subject) -> Iterator[etcd.Etcd]:
 
 def idle_etcd(subject: Subject) -> Iterator[Figure]:
     with _three_members(subject) as members:
-        cores, kib = _idle(subject, members, members.pids())
+        cores, kib = _idle(subject, members)
     yield Figure("etcd idle watchers: cores", cores)
     yield Figure("etcd idle watchers: KiB each", kib)
 
 
 def idle(subject: Subject) -> Iterator[Figure]:
-    with _three_nodes(subject, subject.sizes.shards) as cluster:
-        cores, kib = _idle(subject, cluster, [node.pid for node in cluster.nodes])
+    with subject.settled_cluster() as cluster:
+        cores, kib = _idle(subject, cluster)
     yield Figure("idle watchers: cores", cores, at_most(0.1))
     yield Figure("idle watchers: KiB each", kib, at_most(64))
 
@@ -170,7 +163,7 @@ def fanout(subject: Subject) -> Iterator[Figure]:
 def many_shards(subject: Subject) -> Iterator[Figure]:
     sizes, p90_ms = subject.sizes, {}
     for shards in (sizes.shards, sizes.idle_shards // 4, sizes.idle_shards):
-        with _three_nodes(subject, shards) as cluster:
+        with subject.settled_cluster(shards) as cluster:
             delays = _delays_ms(cluster, 1, 25 * sizes.idle_s)
         p90_ms[shards] = delays[len(delays) * 9 // 10]
         yield Figure(f"event delay, {shards} shards: p90, ms", p90_ms[shards])
@@ -180,10 +173,9 @@ def many_shards(subject: Subject) -> Iterator[Figure]:
 
 def orderly_stop(subject: Subject) -> Iterator[Figure]:
     sizes = subject.sizes
-    with _three_nodes(subject, sizes.shards) as cluster, \
+    with subject.settled_cluster() as cluster, \
             _watching(cluster, ["cfg"] * (sizes.watchers * 9 // 100)) as streams:
-        load = wrk.Load(cluster.entry.http, "put", 256, 2 * sizes.idle_s, sizes.native_keys,
-                        sizes.value_bytes)
+        load = subject.load("put", 2 * sizes.idle_s, 256, sizes.native_keys, cluster.entry.http)
         time.sleep(sizes.idle_s / 3)
         os.kill(cluster.nodes[2].pid, signal.SIGTERM)
         load.wait()

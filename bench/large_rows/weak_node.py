@@ -7,7 +7,6 @@ capacity-weak-layouts: the search for that layout, with `rebalance off`.
 import collections
 import contextlib
 import functools
-import time
 from collections.abc import Iterator
 from typing import NamedTuple
 
@@ -83,18 +82,14 @@ class _Run:
         self.period_s = subject.sizes.capacity_period_s
         limit = stack.enter_context(cpu_limits())
         self.cluster = stack.enter_context(three_nodes(subject, _SHARDS, limit, 0.35))
-        self._loads = [stack.enter_context(contextlib.closing(
-            load_nodes(subject, self.cluster.nodes)))]
+        self._loads = [stack.enter_context(load_nodes(subject, self.cluster.nodes))]
         self.measure(2 * self.period_s)
         self.measure(2 * self.period_s)
         limit(0.14, [self.cluster.add_node().pid])
-        self._loads.append(stack.enter_context(contextlib.closing(
-            load_nodes(subject, self.cluster.nodes[3:]))))
+        self._loads.append(stack.enter_context(load_nodes(subject, self.cluster.nodes[3:])))
 
     def measure(self, seconds: float) -> None:
-        time.sleep(seconds)
-        for load in self._loads:
-            load.next_interval()
+        intervals.end_interval_after(seconds, *self._loads)
 
     def measure_layout(self, layout: Layout) -> None:
         """Takes two intervals."""
