@@ -132,7 +132,7 @@ class TransferGoal : public ShardGoal {
       if (!placed && SizeOf(shard) > 0 && shard.leader && shard.leader->open)
         shards_.push_back(&shard);
     }
-    std::ranges::stable_sort(shards_, std::greater(), [&](const auto* s) { return SizeOf(*s); });
+    std::ranges::sort(shards_, {}, [&](const auto* s) { return std::pair(-SizeOf(*s), s->index); });
   }
   void AddShifts(const Step& step, Shifts& shifts) const final {
     if (step.kind == Step::Kind::kTransfer)

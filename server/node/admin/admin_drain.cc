@@ -56,8 +56,8 @@ void AdminService::Impl::Drain(AdminCall&& call, const std::set<NodeId>& nodes,
     };
     // Each decree is checked alone, and a dead node counts for the placement group until it drains.
     std::vector<NodeId> ordered(nodes.begin(), nodes.end());
-    std::ranges::stable_partition(ordered,
-                                  [&](NodeId id) { return port.state()->Node(id)->dead(); });
+    std::ranges::sort(ordered, {},
+                      [&](NodeId id) { return std::pair(!port.state()->Node(id)->dead(), id); });
     for (const NodeId node : ordered) {
       port.Propose(rebalance::SetNodeState{node, rebalance::NodeState::kDraining,
                                            "asked for by an operator"},
