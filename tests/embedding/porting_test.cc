@@ -14,14 +14,14 @@
 namespace decree {
 namespace {
 
-const BatchOptions kPatientBatch{.timeout = std::chrono::seconds(60)};
+constexpr std::chrono::seconds kPortingTimeout{60};
 
 class PortingTest : public testing::Test {
  protected:
   std::string Path(const char* name) const { return directory_.path() + "/" + name; }
   Client Open() {
     node_ = Node::Open({.dirs = {Path("store")}, .shards = 4, .workers = 1}).value();
-    EXPECT_TRUE(node_->WaitReady(kPatientBatch.timeout));
+    EXPECT_TRUE(node_->WaitReady(kPortingTimeout));
     return node_->client();
   }
 
@@ -59,7 +59,7 @@ TEST_F(PortingTest, PutsAndDeletesActInOrderWhileGetsSeeTheStateBefore) {
       }
     }
     decltype(expected) found;
-    const auto results = db.Execute(batch, kPatientBatch).value();
+    const auto results = db.Execute(batch, {kPortingTimeout}).value();
     for (const OpResult& result : results) found.emplace_back(result.created, result.value);
     ASSERT_EQ(found, expected) << "round " << round;
   }
@@ -69,12 +69,13 @@ TEST_F(PortingTest, AnOverwrittenPutPassesItsTtlOnAndReturnsTheLastVersion) {
   const Client db = Open();
   const WriteOptions hour{.ttl = std::chrono::hours(1)};
   const WriteOptions keep{.ttl = kKeepTtl};
-  ASSERT_TRUE(db.Batch(WriteBatch().Put("old", "1", hour).Put("kept", "1", hour), kPatientBatch));
+  ASSERT_TRUE(
+      db.Batch(WriteBatch().Put("old", "1", hour).Put("kept", "1", hour), {kPortingTimeout}));
   WriteBatch batch;
   batch.Put("new", "1", hour).Put("new", "2", keep).Del("old").Put("old", "2", keep);
   batch.Put("kept", "2", keep).Put("kept", "3", keep);
-  const std::vector<Version> versions = db.Batch(batch, kPatientBatch).value();
-  const ReadOptions read{.timeout = kPatientBatch.timeout};
+  const std::vector<Version> versions = db.Batch(batch, {kPortingTimeout}).value();
+  const ReadOptions read{.timeout = kPortingTimeout};
   EXPECT_TRUE(db.Get("new", read).value().expires_at);
   EXPECT_FALSE(db.Get("old", read).value().expires_at);
   EXPECT_TRUE(db.Get("kept", read).value().expires_at);
@@ -85,9 +86,9 @@ TEST_F(PortingTest, AnOverwrittenPutPassesItsTtlOnAndReturnsTheLastVersion) {
 
 TEST_F(PortingTest, ErrorsCountOverwrittenOperationsToo) {
   const Client db = Open();
-  ASSERT_TRUE(db.Batch(WriteBatch().Put("text", "x"), kPatientBatch));
+  ASSERT_TRUE(db.Batch(WriteBatch().Put("text", "x"), {kPortingTimeout}));
   const auto error = [&db](const WriteBatch& batch) {
-    return db.Batch(batch, kPatientBatch).error().ToString();
+    return db.Batch(batch, {kPortingTimeout}).error().ToString();
   };
   const auto twice = [] { return WriteBatch().Del("a").Put("a", "1"); };
   using testing::ContainsRegex;
@@ -97,7 +98,7 @@ TEST_F(PortingTest, ErrorsCountOverwrittenOperationsToo) {
   EXPECT_THAT(error(twice().Add("a", 1)), ContainsRegex("operation 2: .* operation 1"));
   EXPECT_THAT(error(twice().Put("b", std::string(kMaxValueBytes + 1, 'v')).Del("b")),
               ContainsRegex("too_large: operation 2: "));
-  EXPECT_EQ(db.Get("a", {.timeout = kPatientBatch.timeout}).error(), Errc::kNotFound);
+  EXPECT_EQ(db.Get("a", {.timeout = kPortingTimeout}).error(), Errc::kNotFound);
 }
 
 TEST_F(PortingTest, WithoutCreateIfMissingOnlyAnExistingStoreOpens) {
@@ -108,12 +109,12 @@ TEST_F(PortingTest, WithoutCreateIfMissingOnlyAnExistingStoreOpens) {
   EXPECT_TRUE(std::filesystem::create_directory(Path("store")));
   EXPECT_EQ(open({Path("store")}).error(), Errc::kNotFound);
   EXPECT_TRUE(std::filesystem::is_empty(Path("store")));
-  ASSERT_TRUE(Open().Batch(WriteBatch().Put("k", "v"), kPatientBatch));
+  ASSERT_TRUE(Open().Batch(WriteBatch().Put("k", "v"), {kPortingTimeout}));
   node_.reset();
   EXPECT_THAT(open({Path("store"), Path("typo")}).error().detail(), testing::HasSubstr("typo"));
   EXPECT_FALSE(std::filesystem::exists(Path("typo")));
   const auto node = open({Path("store")}).value();
-  EXPECT_EQ(node->client().Get("k", {.timeout = kPatientBatch.timeout}).value().value, "v");
+  EXPECT_EQ(node->client().Get("k", {.timeout = kPortingTimeout}).value().value, "v");
 }
 
 }  // namespace

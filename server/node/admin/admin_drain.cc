@@ -1,5 +1,6 @@
 // The requests that drain one or more nodes for good.
 #include <algorithm>
+#include <boost/json/serialize.hpp>
 #include <memory>
 #include <set>
 

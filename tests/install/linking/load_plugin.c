@@ -2,6 +2,7 @@
 #include <dlfcn.h>
 #include <stdio.h>
 
+// NOLINTBEGIN(modernize-use-nullptr, concurrency-mt-unsafe): C, with one thread of its own.
 int main(int argc, char** argv) {
   for (int i = 0; argc == 2 && i < 2; ++i) {
     void* plugin = dlopen(argv[1], RTLD_NOW);
@@ -16,3 +17,4 @@ int main(int argc, char** argv) {
   }
   return 0;
 }
+// NOLINTEND(modernize-use-nullptr, concurrency-mt-unsafe)
