@@ -135,8 +135,9 @@ TEST(AllShardsTest, ARepairDoesNotGoWhereTheLastMoveFailed) {
   cluster.Fail(cluster.MakeIt().moves.at(0), "its disk is broken");
   cluster.view.dead_for_good[{3}] = true;
   for (const PlannedMove& move : cluster.MakeIt().moves) {
-    if (move.start.shard == ShardId{0} && move.from == NodeId{3})
+    if (move.start.shard == ShardId{0} && move.from == NodeId{3}) {
       EXPECT_EQ(move.start.to, NodeId{5});
+    }
   }
 }
 
