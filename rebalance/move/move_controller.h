@@ -46,7 +46,7 @@ class MoveController {
     std::map<ReplicaId, Gone> gone;  // participants that are not worth asking
     Turn turn;
     std::optional<std::uint64_t> disk_bytes;  // of a replica, if the nodes report that
-    std::set<NodeId> all_shards = {};         // as in MemberFacts
+    std::set<NodeId> all_shards;              // as in MemberFacts
   };
   struct Call {
     NodeId to;

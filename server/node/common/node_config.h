@@ -28,7 +28,6 @@ struct CpuLimit {
 struct NodeConfig {
   std::string name;  // empty: "node-<id>"
   std::string zone;
-  bool all_shards = false;    // the planner gives this node a voter of every shard
   std::string advertise_rpc;  // what others dial; empty for a node that never talks to others
   std::string advertise_http;
   std::string advertise_admin_http;  // empty: the same
@@ -86,7 +85,8 @@ struct NodeConfig {
   std::function<void(const std::vector<TokenEntry>&)> on_tokens;
   std::function<std::int64_t()> certificate_ends;  // NodeDoor::CertificateEnds; may be unset
   std::function<CpuLimit()> cpu_limit;             // reads files; may be unset
-  bool guarded = false;  // its doors ask who comes; told to those who change tokens
+  bool guarded = false;     // its doors ask who comes; told to those who change tokens
+  bool all_shards = false;  // the planner gives this node a voter of every shard
 };
 
 // The first worker, because a node may have only one.
