@@ -123,6 +123,8 @@ def import_and_restart(subject: Subject) -> Iterator[Figure]:
             rates.append(keys / subject.fill(cluster, records.tsv(order, 256)))
             wait_until("compactions have ended",
                        lambda: cluster.metric("decree_disk_pending_compaction_bytes") == 0, 600)
+            wait_until("the shards have reported their sizes",
+                       lambda: all(shard["bytes"] for shard in cluster.shards()), 60)
             written = sum(cluster.metric(f"decree_disk_{kind}_bytes_total")
                           for kind in ("flushed", "compacted"))
             stored = sum(shard["bytes"] for shard in cluster.shards())
