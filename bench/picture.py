@@ -111,7 +111,8 @@ def draw_levels(drawing, y, ideal):
                           (after, drawing.x(after["to_s"]), "end ink")):
         drawing.add("text", f"{side['nodes']} nodes: {side['ops_per_s']:,.0f}", x=x, y=y(0) - 7,
                     kind=kind)
-    drawing.add("text", "ideal", x=drawing.x(after["to_s"]), y=round(y(ideal) - 6, 1), kind="end")
+    # Beside its line, the label would lie under the curve of a run that reaches the ideal.
+    drawing.add("text", "dashed: ideal", x=RIGHT, y=92, kind="end")
 
 
 def draw_load(drawing):
