@@ -19,8 +19,8 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 source scripts/lib.sh
 
-declare -A phases=([quick]=4 [compat]=12 [packaging]=3 [sanitizers]=6 [asan-share]=4 [tsan-share]=3
-  [release]=4 [asan]=4 [tsan]=3 [clang]=3 [long]=21 [selected]=3)
+declare -A phases=([quick]=4 [compat]=14 [packaging]=3 [sanitizers]=6 [asan-share]=4 [tsan-share]=3
+  [release]=4 [asan]=4 [tsan]=3 [clang]=3 [long]=23 [selected]=3)
 mode=quick
 case "${1:-}" in
   -h | --help) sed -n '2,17s/^# \{0,1\}//p' "$0"; exit 0 ;;

@@ -19,6 +19,7 @@ inline constexpr FormatLevel kFormatLevel4 = 4;
 // What release 0.5.0 adds; docs/internals/storage-formats.md lists it.
 inline constexpr FormatLevel kFormatLevel5 = 5;
 inline constexpr FormatLevel kFormatLevel6 = 6;  // likewise for release 0.6.0
-inline constexpr FormatLevel kNewestFormatLevel = kFormatLevel6;
+inline constexpr FormatLevel kFormatLevel7 = 7;  // and for release 0.7.0
+inline constexpr FormatLevel kNewestFormatLevel = kFormatLevel7;
 
 }  // namespace decree

@@ -11,7 +11,7 @@
 namespace decree {
 namespace {
 
-static_assert(kNewestFormatLevel == 6, "change the default of format-level below");
+static_assert(kNewestFormatLevel == 7, "change the default of format-level below");
 
 // A string of TOML.
 std::string Quoted(const std::string& text) {
@@ -127,7 +127,7 @@ constexpr Setting kSettings[] = {
      "Target number of replicas per shard in a new cluster, from 1 to 5."},
     {"bootstrap-expect", kNumber, "0", "N", "Cluster",
      "Form a new cluster from N nodes that start together. Above 1, requires --join."},
-    {"format-level", kNumber, "6", "N", "Cluster",
+    {"format-level", kNumber, "7", "N", "Cluster",
      "Format level of a new cluster. Release 0.N.0 can join up to level N."},
     {"ports-file", kText, "", "FILE", "Network",
      "Write the ports and node ID to this JSON file once the node is listening and registered."},

@@ -11,8 +11,8 @@ from load import kv
 
 VERSION = os.environ.get("DECREE_RELEASE", "0.1.0")
 # The newest format level of the release.
-LEVEL = {"0.1.0": 1, "0.2.0": 2, "0.3.0": 3, "0.4.0": 4, "0.5.0": 5}[VERSION]
-CURRENT_LEVEL = 6
+LEVEL = {"0.1.0": 1, "0.2.0": 2, "0.3.0": 3, "0.4.0": 4, "0.5.0": 5, "0.6.0": 6}[VERSION]
+CURRENT_LEVEL = 7
 BUILD = Path(os.environ["DECREE_RELEASE_BUILD"])
 SOURCE = BUILD.parent
 DAEMON = str(BUILD / "decreed")

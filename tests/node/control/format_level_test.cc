@@ -44,12 +44,12 @@ TEST_F(FormatLevelTest, ANewClusterStartsAtTheNewestLevelAndRefusesAnOldNode) {
   founding_level_ = kNewestFormatLevel;
   EXPECT_EQ(Start(kNewestFormatLevel).disk(0).format_level(), kNewestFormatLevel);
   EXPECT_EQ(Start(kNewestFormatLevel).disk(0).format_level(), kNewestFormatLevel);
-  EXPECT_THAT(ClusterStatus(), HasSubstr(R"("format_level":6,"upgrade_due":false)"));
-  EXPECT_EQ(Finalize().body, R"({"format_level":6,"previous_format_level":6})");
-  for (const FormatLevel release : {1u, 2u, 3u, 4u}) {
+  EXPECT_THAT(ClusterStatus(), HasSubstr(R"("format_level":7,"upgrade_due":false)"));
+  EXPECT_EQ(Finalize().body, R"({"format_level":7,"previous_format_level":7})");
+  for (const FormatLevel release : {1u, 2u, 3u, 4u, 5u, 6u}) {
     WorldNode& old = Start(release);
     ASSERT_FALSE(*old.started);
-    EXPECT_THAT(old.started->error().detail(), HasSubstr("format level 6"));
+    EXPECT_THAT(old.started->error().detail(), HasSubstr("format level 7"));
   }
   EXPECT_THAT(ClusterStatus(), HasSubstr(R"("nodes_total":2)"));
 }
@@ -112,7 +112,7 @@ TEST_F(FormatLevelTest, FinalizingIsNotDueUntilEveryNodeSupportsTheNewestLevel) 
   EXPECT_THAT(Finalize().body, HasSubstr("node 2 supports only format level 3"));
   Upgrade(second);
   EXPECT_THAT(ClusterStatus(), HasSubstr(R"("format_level":1,"upgrade_due":true)"));
-  EXPECT_EQ(Finalize().body, R"({"format_level":6,"previous_format_level":1})");
+  EXPECT_EQ(Finalize().body, R"({"format_level":7,"previous_format_level":1})");
 }
 
 TEST_F(FormatLevelTest, MoveVerifyIsASettingFromLevel3On) {
@@ -140,7 +140,7 @@ TEST_F(FormatLevelTest, FinalizingFromLevel3KeepsItsSettingsAndReachesEveryNode)
   WorldNode& first = Start(kNewestFormatLevel);
   WorldNode& second = Start(kNewestFormatLevel);
   ASSERT_EQ(world_.Admin(first, "PATCH", "settings", R"({"move_verify":"full"})").status, 200u);
-  EXPECT_EQ(Finalize().body, R"({"format_level":6,"previous_format_level":3})");
+  EXPECT_EQ(Finalize().body, R"({"format_level":7,"previous_format_level":3})");
   EXPECT_EQ(second.disk(0).format_level(), kNewestFormatLevel);
   EXPECT_THAT(world_.Admin(first, "GET", "settings").body, HasSubstr(R"("move_verify":"full")"));
 }

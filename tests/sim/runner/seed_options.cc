@@ -261,6 +261,7 @@ ClusterOptions WithUpgrade(ClusterOptions options, std::uint64_t seed) {
   options.format_level = random.Chance(0.5) ? kFirstFormatLevel : kFormatLevel2;
   if (random.Chance(0.3)) options.format_level = kFormatLevel3;
   if (recent) options.format_level = random.Chance(0.5) ? kFormatLevel4 : kFormatLevel5;
+  if (recent && random.Chance(0.3)) options.format_level = kFormatLevel6;
   return options;
 }
 
