@@ -20,6 +20,8 @@ info:
     returns 415. A duration has one or more parts with the units ms, s, m, h and d, such as `500ms`
     or `1h30m`. Web pages of the origins in `decreed --cors-origins` may use the routes with the tag
     `data`; their OPTIONS preflight returns 204 and needs no token.
+    `x-extensible-enum` lists the known values of a response field. Later releases may add values,
+    so accept any string there. An `enum` in a response never changes.
   license: {name: Apache-2.0, identifier: Apache-2.0}
 servers:
   - {url: 'http://127.0.0.1:4780', description: Default address of decreed --http}
@@ -1115,6 +1117,13 @@ components:
         between releases, so do not parse it. Absent if the placement leader runs an older release;
         show the sibling field instead.
     Switch: {type: string, enum: ['on', 'off']}
+    ErrorCode:
+      type: string
+      description: For an unknown code, act on `retryable` and `outcome`
+      x-extensible-enum: [not_found, precondition_failed, unavailable, outcome_unknown, deadline_exceeded, too_large,
+                          invalid_argument, session_expired, shutting_down, conflict, busy, impossible, corruption, io,
+                          no_space, wrong_cluster, locked, not_leader, stale_map, cancelled, unauthorized, snapshot_expired,
+                          forbidden, no_such_route, method_not_allowed, unsupported_media_type, not_implemented]
     Problem:
       type: object
       required: [title, status, code, retryable, outcome]
@@ -1123,7 +1132,7 @@ components:
         title: {type: string}
         status: {type: integer}
         detail: {type: string}
-        code: {type: string}
+        code: {$ref: '#/components/schemas/ErrorCode'}
         retryable: {type: boolean}
         outcome: {type: string, enum: [not_applied, applied, unknown]}
         op: {type: integer, minimum: 0, description: 'For a batch, the zero-based index of the operation that caused a 412, 413 or 422 when it ran'}
@@ -1229,7 +1238,7 @@ components:
         title: {type: string}
         status: {type: integer}
         detail: {type: string}
-        code: {type: string}
+        code: {$ref: '#/components/schemas/ErrorCode'}
         retryable: {type: boolean}
         outcome: {type: string, enum: [not_applied, applied, unknown]}
         op: {type: integer, minimum: 0, description: Zero-based index of an operation whose condition failed}
@@ -1289,7 +1298,11 @@ components:
               shard: {$ref: '#/components/schemas/ShardId'}
               move: {$ref: '#/components/schemas/Id'}
               peer: {type: integer, description: 'With `link_down` and `link_slow`, the other end of the link'}
-              kind: {type: string, description: '`all_shards_unmet`, `clock_skew`, `disk_full`, `disk_slow`, `link_down`, `link_slow`, `node_slow`, `node_unreachable`, `node_unsteady`, `replica_damaged`, `replica_stuck`, `shard_limit` or `zone_majority`; absent for an alarm about a move or differing replicas'}
+              kind:
+                type: string
+                description: Absent for an alarm about a move or differing replicas
+                x-extensible-enum: [all_shards_unmet, clock_skew, disk_full, disk_slow, link_down, link_slow, node_slow,
+                                    node_unreachable, node_unsteady, replica_damaged, replica_stuck, shard_limit, zone_majority]
               limit: {type: string, description: 'For `shard_limit`, the name of the limit'}
               node: {type: [integer, 'null']}
               reason: {type: string}
@@ -1315,7 +1328,7 @@ components:
         http: {type: string}
         admin_http: {type: string, description: Present only if the node has a separate admin address}
         zone: {type: string}
-        state: {type: string, enum: [up, suspect, dead, draining, drained, removed]}
+        state: {type: string, x-extensible-enum: [up, suspect, dead, draining, drained, removed]}
         maintained_until: {type: [integer, 'null'], description: End of maintenance in Unix milliseconds}
         disks:
           type: array
@@ -1327,11 +1340,11 @@ components:
               path: {type: string}
               capacity_bytes: {type: integer}
               used_bytes: {type: integer}
-              state: {type: string, enum: [ok, failed, draining, drained, removed]}
+              state: {type: string, x-extensible-enum: [ok, failed, draining, drained, removed]}
               replicas: {type: integer, description: Absent before release 0.5.0}
               replica_bytes: {type: integer, description: 'Estimated size of its replicas on disk. Absent before release 0.5.0'}
               high: {type: boolean, description: 'It is full or above its high mark. Absent before release 0.5.0'}
-        health: {type: string, enum: [healthy, slow, unsteady], description: Absent before release 0.5.0}
+        health: {type: string, x-extensible-enum: [healthy, slow, unsteady], description: Absent before release 0.5.0}
         load: {type: [number, 'null'], description: 'Share of the time in which its workers run or wait for a CPU. Null below format level 5. Absent before release 0.5.0'}
         speed: {type: number, description: 'Relative to the fastest node. It follows the CPU quota, and is otherwise 1, until the node has been a bottleneck. Absent before release 0.5.0'}
         all_shards: {type: boolean, description: 'The node asks for a voter of every shard. Absent before release 0.6.0'}
@@ -1379,8 +1392,8 @@ components:
               replica: {$ref: '#/components/schemas/Id'}
               node: {$ref: '#/components/schemas/Id'}
               disk: {$ref: '#/components/schemas/NullableId'}
-              role: {type: string, enum: [voter, learner]}
-              state: {type: string, enum: [ok, node_down, not_open, disk_full, behind, unreachable, disk_stalled, damaged], description: 'Whether it can take part in a new write. Absent before release 0.5.0'}
+              role: {type: string, x-extensible-enum: [voter, learner]}
+              state: {type: string, x-extensible-enum: [ok, node_down, not_open, disk_full, behind, unreachable, disk_stalled, damaged], description: 'Whether it can take part in a new write. Absent before release 0.5.0'}
               applied: {type: [integer, 'null']}
         keys: {type: integer}
         bytes: {type: integer}
@@ -1396,11 +1409,11 @@ components:
         to: {$ref: '#/components/schemas/NullableId'}
         from_disk: {$ref: '#/components/schemas/NullableId'}
         to_disk: {$ref: '#/components/schemas/NullableId'}
-        kind: {type: string, enum: [move, split], description: Absent before release 0.3.0}
+        kind: {type: string, x-extensible-enum: [move, split], description: Absent before release 0.3.0}
         child: {type: [integer, 'null'], description: 'The shard that a split creates. Absent before release 0.3.0'}
         stage:
           type: string
-          enum: [intent, add_learner, snapshot, catch_up, verify, seal, activate, publish, clean_up, done, rolled_back]
+          x-extensible-enum: [intent, add_learner, snapshot, catch_up, verify, seal, activate, publish, clean_up, done, rolled_back]
         reason: {type: string}
         reason_text: {$ref: '#/components/schemas/DisplayText'}
         bytes_total: {type: integer}
@@ -1416,7 +1429,7 @@ components:
         error_text: {type: [string, 'null'], description: '`error` worded for display (see DisplayText); null if `error` is null'}
         created: {type: integer}
         finished: {type: [integer, 'null']}
-    Goal: {type: string, enum: [replicas, zones, space, all_shards, leaders, load, balance], description: 'What the action improves. Absent before release 0.5.0'}
+    Goal: {type: string, x-extensible-enum: [replicas, zones, space, all_shards, leaders, load, balance], description: 'What the action improves. Absent before release 0.5.0'}
     Plan:
       type: object
       required: [id, moves, more, transfers, rejected, rejected_more, bytes, seconds, spread_before, spread_after]
@@ -1519,7 +1532,7 @@ components:
       required: [id, state, shards, replicas_total, replicas_done, replicas_skipped, replicas_failed, bytes_before, bytes_after, problems]
       properties:
         id: {$ref: '#/components/schemas/Id'}
-        state: {type: string, enum: [running, finished]}
+        state: {type: string, x-extensible-enum: [running, finished]}
         shards: {type: integer, description: Number of shards included}
         replicas_total: {type: integer}
         replicas_done: {type: integer}
@@ -1535,7 +1548,7 @@ components:
             required: [node, state, shards, detail]
             properties:
               node: {$ref: '#/components/schemas/Id'}
-              state: {type: string, enum: [skipped, failed]}
+              state: {type: string, x-extensible-enum: [skipped, failed]}
               shards: {type: array, items: {$ref: '#/components/schemas/ShardId'}}
               detail: {type: string}
     Token:

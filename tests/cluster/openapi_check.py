@@ -27,7 +27,9 @@ class Judge:
         fits = any(isinstance(value, TYPES[kind]) and
                    (kind == "boolean" or not isinstance(value, bool)) for kind in kinds)
         expect(fits, f"{where} is {value!r}, not {kinds}")
-        expect(value in schema.get("enum", [value]), f"{where} is {value!r}")
+        # Clients accept any value of an open list, but this release sends only the listed ones.
+        listed = schema.get("enum", schema.get("x-extensible-enum", [value]))
+        expect(value in listed, f"{where} is {value!r}")
         if isinstance(value, dict) and "properties" in schema:
             missing = set(schema.get("required", [])) - set(value)
             unknown = set(value) - set(schema["properties"])

@@ -141,8 +141,10 @@ def _fields(value, path):
 
 def _interface(node):
     """The routes, schemas and metric names. Other tests hold OpenAPI to the real answers."""
+    # tests/openapi compares the lists of values.
+    ignored = (".description", ".summary", ".enum", ".x-extensible-enum")
     names = {name for name in _fields(node.get_json("/openapi.json"), "")
-             if not name.endswith((".description", ".summary"))}
+             if not name.endswith(ignored)}
     return names | set(re.findall(r"# TYPE (.*)", node.call("GET", "/metrics").body.decode()))
 
 
@@ -159,5 +161,7 @@ def test_no_route_field_or_metric_is_removed(cluster):
                 for name in _interface(old)}
     released -= {".components.schemas.BatchOp.properties.if_absent.default",
                  ".components.schemas.NewToken.properties.prefix.default"}
+    # The type of an error's code is now in the schema ErrorCode.
+    released = {name for name in released if not name.endswith(".properties.code.type")}
     lost = released - _interface(new)
     expect(not lost, f"removed: {sorted(lost)}")

@@ -105,6 +105,13 @@ async function administration(): Promise<void> {
   const {id} = dataOf(await client.GET("/v1/admin/shards", {params: {query}})).shards[1];
   const shard = await client.GET("/v1/admin/shards/{id}", {params: {path: {id}, query}});
   assert.equal(shard.data?.id, 1);
+  // An open list accepts a value of a later release. A closed one keeps its exact type.
+  const [node] = dataOf(await client.GET("/v1/admin/nodes", {params: {query}})).nodes;
+  const labels: Record<components["schemas"]["Node"]["state"], string> = {up: "Up", later: "Later"};
+  assert.equal(labels[node.state], "Up");
+  const rebalance: "on" | "off" =
+    dataOf(await client.GET("/v1/admin/cluster", {params: {query}})).rebalance;
+  assert.equal(rebalance, "on");
   const settings = await client.PATCH("/v1/admin/settings", {
     params: {query}, body: {rebalance: "off"}});
   assert.equal(settings.data?.rebalance, "off");
