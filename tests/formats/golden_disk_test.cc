@@ -387,6 +387,57 @@ TEST(GoldenDiskTest, TheBackupAndTheNodeOfTheFifthReleaseOpenWhole) {
   EXPECT_EQ(settings.at("follower_reads"), "off") << kAdvice;
 }
 
+// Adds 2,100 keys from PREFIXk0000 on. Each value has 1,000 bytes and begins with the key's digits.
+Contents WithImportedKeys(const std::string& prefix, Contents contents = {}) {
+  for (int i = 0; i < 2100; ++i) {
+    const std::string digits = std::to_string(10'000 + i).substr(1);
+    contents[std::string(prefix).append("k").append(digits)] = digits + std::string(996, 'v');
+  }
+  return contents;
+}
+
+// Recorded from the programs of 0.6.0. Ingested tables lie between flushed ones. After the backup
+// of one instant came a snapshot, a delete, a batch and a put, and then the node was killed.
+TEST(GoldenDiskTest, TheBackupAndTheNodeOfTheSixthReleaseOpenWhole) {
+  Contents expected = WithNumberedKeys(100, {{"a", "40"},
+                                             {"b", "60"},
+                                             {"deleted later", "3"},
+                                             {"for a century", "1"},
+                                             {"in a blob file", std::string(9000, 'b')}});
+  expected = WithImportedKeys("{t}", expected);
+  ExpectRestored("backup", expected, {}, kSixthRelease);
+
+  expected.erase("deleted later");
+  expected["a"] = "35";
+  expected["b"] = "65";
+  expected["in the log"] = "4";
+  const store::TempDir dir;
+  Restore(std::string(kSixthRelease) + "/node", dir.Sub("node"));
+  NodeOptions options = OptionsFor(dir.Sub("node"));
+  options.shards = 2;
+  auto node = Node::Open(options);
+  ASSERT_TRUE(node) << node.error().ToString() << kAdvice;
+  const Client db = (*node)->client();
+  EXPECT_TRUE(ContentsOf(db) == expected) << kAdvice;
+  const boost::json::value settings = boost::json::parse(
+      db.Admin("GET", "/v1/admin/settings", {}, std::chrono::minutes(1)).value().body);
+  EXPECT_EQ(settings.at("disk_high_percent"), 90) << "it was 80, and then reset" << kAdvice;
+  EXPECT_EQ(settings.at("follower_reads"), "off") << kAdvice;
+}
+
+// Recorded from the programs of 0.6.0, after one import into a new store. No ordinary write reached
+// either database, so RocksDB's last sequence number is 0. The node's log is trimmed.
+TEST(GoldenDiskTest, DatabasesOfTheSixthReleaseWithOnlyIngestedRowsOpenWhole) {
+  const Contents expected = WithImportedKeys("");
+  ExpectRestored("backup-imported", expected, {}, kSixthRelease);
+
+  const store::TempDir dir;
+  Restore(std::string(kSixthRelease) + "/node-imported", dir.Sub("node"));
+  auto node = Node::Open(OptionsFor(dir.Sub("node")));
+  ASSERT_TRUE(node) << node.error().ToString() << kAdvice;
+  EXPECT_TRUE(ContentsOf((*node)->client()) == expected) << kAdvice;
+}
+
 // The facts of a node, under the names that they have on its disk.
 TEST(GoldenDiskTest, FactsOfANodeSayWhatTheySaid) {
   const node::Identity identity{ClusterId{77}, NodeId{2}, 64, 3, true};
