@@ -74,13 +74,15 @@ class CLibraryTest(unittest.TestCase):
         output("ninja", "-C", build)
         self.assertEqual(output(build / "accounts", build / "data"), OUTPUT)
 
-    def test_the_program_in_the_manual_works(self):
+    def test_the_programs_in_the_manual_work(self):
         manual = (SOURCE / "docs/c-api.md").read_text()
-        [program] = re.findall(r"(?ms)^```c\n(#include.*?)^```", manual)
-        output(*C99, "-x", "c", "-", *self.flags, "-o", self.work / "manual", input=program)
         folder = self.work / "manual-run"
         folder.mkdir()
-        self.assertEqual(output(self.work / "manual", cwd=folder, env=self.environment), "Oslo\n")
+        printed = []
+        for program in re.findall(r"(?ms)^```c\n(#include.*?)^```", manual):
+            output(*C99, "-x", "c", "-", *self.flags, "-o", self.work / "manual", input=program)
+            printed.append(output(self.work / "manual", cwd=folder, env=self.environment))
+        self.assertEqual(printed, ["Oslo\n", "cancelled\n"])
 
     def test_exports_exactly_the_functions_of_the_header(self):
         header = re.sub(r"//.*", "", (self.prefix / "include/decree/c.h").read_text())

@@ -276,10 +276,10 @@ class Client {
   Result<std::vector<Version>> Batch(const WriteBatch& batch, BatchOptions options = {}) const;
   // The same, with the whole result of each operation: the values of gets and adds too.
   Result<std::vector<OpResult>> Execute(const WriteBatch& batch, BatchOptions options = {}) const;
-  // Runs the function on this thread, and commits its writes if nothing that it read has changed;
-  // otherwise runs it again (decree/transaction.h). If the function returns an error, nothing is
-  // written, and that error is returned once its reads are validated. An exception is validated
-  // likewise, and then thrown again. kConflict: every run until the timeout met a change.
+  // Runs the function on this thread, and commits its writes if nothing that it read has changed.
+  // Otherwise runs it again, even after an error or exception: decree/transaction.h says how to
+  // cancel. If the reads still hold, that error is returned or thrown, and nothing is written.
+  // kConflict: every run until the timeout met a change.
   // kOutcomeUnknown: the last run may have committed.
   Status Transact(const Transaction::Function& function, TransactOptions options = {}) const;
 

@@ -12,6 +12,10 @@
 // has changed by the time of the commit. So it must be safe to repeat. A run that is going to be
 // repeated may see values of different moments. At most 512 keys and scans, and 2 MiB of writes.
 // Only the calls of the Transaction are validated, and not those of a Client inside the function.
+//
+// An error or exception discards the writes of one run only. If that run's reads have changed, the
+// error is dropped, and the next run can commit. To cancel for a cause other than what was read,
+// set a flag outside the function, and return an error before the first read whenever it is set.
 #pragma once
 
 #include <chrono>

@@ -209,7 +209,9 @@ class Client:
 
         If something that it read has changed by the commit, the function runs again, so it must be
         safe to repeat. Such a run may see values of different moments. After `max_runs` or the
-        timeout, Conflict is raised. An exception of the function discards its writes.
+        timeout, Conflict is raised. An exception of the function discards the writes of its run.
+        If that run's reads have changed, the exception is dropped, and the next run can commit. To
+        cancel, set a flag outside the function, and raise before the first read whenever it is set.
 
         A transaction can use 512 keys and pages. Its ranges can cover 10,000 keys together.
         """

@@ -263,6 +263,8 @@ void decree_results_free(decree_results_t* results);
 
 // Returns DECREE_OK to commit. Any other code discards the writes, and decree_transact returns it,
 // or DECREE_CANCELLED if it is no decree_code. `txn` is valid until the function returns.
+// If the run's reads have changed, its code is dropped, and the next run can commit. To cancel, set
+// a flag in `context`, and return an error before the first read whenever it is set.
 typedef int (*decree_transaction_function_t)(decree_transaction_t* txn, void* context);
 // Runs the function, and commits its writes if nothing that it read has changed. Otherwise it runs
 // it again, and returns DECREE_CONFLICT at the timeout (0: the connection's). Reads see the run's
