@@ -15,7 +15,7 @@ option(DECREE_LTO "Use link-time optimisation" OFF)
 option(DECREE_BUGS "Plant the bugs of kv/base/bug_list.h, for decree-sim --bug" OFF)
 option(DECREE_FUZZ "Build the libFuzzer targets (clang)" OFF)
 option(DECREE_SANITIZE_SHARE "Leave out the costliest instrumentation, for CI (clang)" OFF)
-option(DECREE_CLANG_TESTS "Compile the tests' own sources with clang-19, for CI" OFF)
+option(DECREE_SHARED_TESTS "Share the tests' own objects between builds, for CI" OFF)
 set(DECREE_SANITIZE "" CACHE STRING "address, thread or empty")
 set(DECREE_ROCKSDB_ROOT "" CACHE PATH "A RocksDB built elsewhere, instead of the system's")
 

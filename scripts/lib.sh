@@ -51,7 +51,7 @@ with_fast_malloc() {
 configure_and_build() {
   local preset=$1 directory=$2
   shift 2
-  local log options=("-DDECREE_CLANG_TESTS=${CLANG_TESTS:-OFF}")
+  local log options=("-DDECREE_SHARED_TESTS=${SHARED_TESTS:-OFF}")
   while [[ ${1:-} == -D* ]]; do
     options+=("$1")
     shift

@@ -150,12 +150,12 @@ function(decree_threads)
   endforeach()
 endfunction()
 
-# decree_test_code(TARGET [INSTRUMENTED]): DECREE_CLANG_TESTS applies to it. CI's ASan build then
+# decree_test_code(TARGET [INSTRUMENTED]): DECREE_SHARED_TESTS applies to it. CI's ASan build then
 # instruments it only if asked to, which suits tests of code in headers.
 function(decree_test_code target)
-  if(DECREE_CLANG_TESTS AND (NOT DECREE_SANITIZE OR (DECREE_SANITIZE_SHARE AND NOT ARGN)))
+  if(DECREE_SHARED_TESTS AND (NOT DECREE_SANITIZE OR (DECREE_SANITIZE_SHARE AND NOT ARGN)))
     set_target_properties(${target} PROPERTIES
-      CXX_COMPILER_LAUNCHER ${DECREE_SOURCE_DIR}/scripts/cmake/clang-for-tests.sh)
+      CXX_COMPILER_LAUNCHER ${DECREE_SOURCE_DIR}/scripts/cmake/gcc-for-tests.sh)
   endif()
 endfunction()
 
