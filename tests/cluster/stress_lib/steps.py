@@ -1,0 +1,62 @@
+"""The table of steps. A new step needs only its entry here."""
+import collections
+import enum
+
+from stress_lib import faults, imports, operations, writes
+
+# feature    A life enables a random subset of the features. None is always enabled.
+# kind       Where a plan puts it.
+# weight     How often it is chosen among the enabled steps.
+# draw       draw(planner) returns the step's arguments, or None if it does not apply now. It
+#            never looks at the store, so a seed always gives the same steps.
+# run        run(life, rng, **arguments) does it, and tells `life.history` what it writes.
+Step = collections.namedtuple("Step", "feature kind weight draw run")
+
+
+class Kind(enum.Enum):
+    LOAD = enum.auto()  # writes enough to fill a new store
+    WRITE = enum.auto()
+    OPERATION = enum.auto()  # changes no key
+    MEMBERSHIP = enum.auto()  # starts or removes nodes, so no disturbance overlaps it
+    DISTURBANCE = enum.auto()  # may overlap the next step
+
+
+def _no_arguments(_planner):
+    return {}
+
+
+STEPS = {
+    "import": Step("imports", Kind.LOAD, 4, imports.draw_import, imports.import_file),
+    "sorted_batches": Step("sorted_batches", Kind.LOAD, 2, writes.draw_sorted_batches,
+                           writes.sorted_batches),
+    "puts": Step("puts", Kind.WRITE, 3, writes.draw_puts, writes.puts),
+    "deletes": Step("deletes", Kind.WRITE, 3, writes.draw_deletes, writes.deletes),
+    "prefix_delete": Step("deletes", Kind.WRITE, 2, writes.draw_prefix_delete,
+                          writes.prefix_delete),
+    "ttl_puts": Step("ttl", Kind.WRITE, 3, writes.draw_ttl_puts, writes.ttl_puts),
+    "touches": Step("ttl", Kind.WRITE, 1.5, writes.draw_touches, writes.touches),
+    "transactions": Step("transactions", Kind.WRITE, 3, writes.draw_transactions,
+                         writes.transactions),
+    "verify": Step(None, Kind.OPERATION, 0.5, _no_arguments, operations.verify),
+    "snapshot": Step("snapshots", Kind.OPERATION, 4, operations.draw_snapshot, operations.snapshot),
+    "release_snapshot": Step("snapshots", Kind.OPERATION, 0.5, _no_arguments,
+                             operations.release_snapshot),
+    "readers": Step("readers", Kind.OPERATION, 0.5, operations.draw_readers, operations.readers),
+    "compact": Step("compactions", Kind.OPERATION, 5, operations.draw_compact, operations.compact),
+    "idle": Step("idle", Kind.OPERATION, 2, operations.draw_idle, operations.idle),
+    "backup": Step("backups", Kind.OPERATION, 2, operations.draw_backup, operations.backup),
+    "split": Step("splits", Kind.OPERATION, 2, operations.draw_split, operations.split),
+    "disk_drain": Step("drains", Kind.OPERATION, 1, operations.draw_disk_drain,
+                       operations.disk_drain),
+    "restore": Step("restores", Kind.MEMBERSHIP, 1, operations.draw_restore, operations.restore),
+    "join": Step("joins", Kind.MEMBERSHIP, 2, operations.draw_join, operations.join),
+    "drain": Step("drains", Kind.MEMBERSHIP, 2, operations.draw_drain, operations.drain),
+    "clean_stop": Step("stops", Kind.DISTURBANCE, 2, operations.draw_restart,
+                       operations.clean_stop),
+    "kill": Step("kills", Kind.DISTURBANCE, 3, operations.draw_restart, operations.kill),
+    "shortage": Step("faults", Kind.DISTURBANCE, 3, faults.draw_shortage, faults.fail_calls),
+    "read_error": Step("faults", Kind.DISTURBANCE, 1, faults.draw_read_error, faults.fail_calls),
+    "refused_links": Step("faults", Kind.DISTURBANCE, 1, faults.draw_refused_links,
+                          faults.fail_calls),
+}
+FEATURES = tuple(dict.fromkeys(step.feature for step in STEPS.values() if step.feature))
