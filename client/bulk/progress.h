@@ -1,12 +1,11 @@
 // How a long operation reports its progress and learns that it is to stop.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <optional>
 
-#include "decree/result.h"
+#include "kv/base/interrupt.h"
 
 namespace decree::bulk {
 
@@ -22,9 +21,8 @@ struct PhaseProgress {
 using ProgressSink = std::function<void(const PhaseProgress&)>;
 inline void IgnoreProgress(const PhaseProgress& /*progress*/) {}
 
-// Only the command line's signal handler sets it.
-inline std::atomic<bool> interrupted{false};
-inline bool Interrupted() { return interrupted; }
-inline Error GivenUp() { return {Errc::kCancelled, "interrupted"}; }
+using decree::GivenUp;
+using decree::interrupted;
+using decree::Interrupted;
 
 }  // namespace decree::bulk

@@ -1,12 +1,14 @@
 #include "server/backup/backup_files.h"
 
 #include <algorithm>
+#include <filesystem>
 
 #include "kv/api/backup.h"
 #include "kv/api/record_sum.h"
 #include "kv/api/shard_ranges.h"
 #include "kv/base/bug.h"
 #include "kv/base/codec.h"
+#include "kv/base/interrupt.h"
 #include "kv/base/process_exit.h"
 #include "kv/engine/rocksdb/rocks_checksum.h"
 #include "kv/engine/rocksdb/rocks_reader.h"
@@ -76,6 +78,7 @@ Status VisitRows(const store::RowView& rows, const ShardRange& range,
   const auto cursor = rows.NewCursor();
   for (cursor->Seek(first); cursor->Valid(); cursor->Next()) {
     PauseIfExiting();
+    if (Interrupted()) return GivenUp();
     if (!cursor->key().starts_with(first)) break;
     const bool foreign = store::ForeignRows(range).HasRow(cursor->key());
     if (foreign && !DECREE_BUG(BACKUP_READS_FOREIGN_ROWS)) continue;
@@ -95,21 +98,42 @@ std::string ChecksumText(const std::string& checksum) {
   return checksum.empty() ? std::string() : ToHex(number);
 }
 
-Result<BackupFile> SumFile(store::Files& files, const std::string& directory,
-                           const std::string& name) {
-  const auto file = files.Open(directory + "/" + name, store::File::Mode::kRead);
-  if (!file) return file.error();
+Status RejectSpecial(const std::string& path) {
+  std::error_code left_to_open;
+  const std::filesystem::file_status status = std::filesystem::status(path, left_to_open);
+  if (!std::filesystem::exists(status) || std::filesystem::is_regular_file(status)) return {};
+  return Error(Errc::kCorruption, path + " is not a regular file");
+}
+
+Status CheckSize(const std::string& directory, const BackupFile& file) {
+  const std::string path = directory + "/" + file.name;
+  if (Status regular = RejectSpecial(path); !regular) return regular;
+  std::error_code error;
+  const std::uint64_t bytes = std::filesystem::file_size(path, error);
+  if (error == std::errc::no_such_file_or_directory || error == std::errc::not_a_directory) {
+    return Error(Errc::kCorruption, path + " is missing");
+  }
+  if (error) return store::SystemError("stat", path, error.value());
+  if (bytes == file.bytes) return {};
+  return Error(Errc::kCorruption, path + " has " + std::to_string(bytes) +
+                                      " bytes, the manifest says " + std::to_string(file.bytes));
+}
+
+Status CheckContent(store::Files& files, const std::string& directory, const BackupFile& file) {
+  if (Status sized = CheckSize(directory, file); !sized) return sized;
+  const std::string path = directory + "/" + file.name;
+  const auto opened = files.Open(path, store::File::Mode::kRead);
+  if (!opened) return opened.error();
   store::FileChecksum sum;
-  BackupFile found{name, 0, {}};
-  while (true) {
-    const Result<std::string> piece = (*file)->ReadAt(found.bytes, kPiece);
+  for (std::uint64_t offset = 0; offset < file.bytes; offset += kPiece) {
+    if (Interrupted()) return GivenUp();
+    const Result<std::string> piece =
+        (*opened)->ReadAt(offset, std::min<std::uint64_t>(kPiece, file.bytes - offset));
     if (!piece) return piece.error();
     sum.Add(*piece);
-    found.bytes += piece->size();
-    if (piece->size() < kPiece) break;
   }
-  found.checksum = ChecksumText(sum.Get());
-  return found;
+  if (ChecksumText(sum.Get()) == file.checksum) return {};
+  return Error(Errc::kCorruption, path + " is damaged: its checksum does not match the manifest");
 }
 
 Result<RowsSummary> Summarize(const std::string& shard_directory) {

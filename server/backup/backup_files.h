@@ -10,9 +10,13 @@
 
 namespace decree::backup {
 
-// Size and checksum of what is there.
-Result<BackupFile> SumFile(store::Files& files, const std::string& directory,
-                           const std::string& name);
+// kCorruption: the path leads to a FIFO, a device or a directory, whose reading may never end. A
+// missing file is no error.
+Status RejectSpecial(const std::string& path);
+// Opens nothing. kCorruption: the file is missing, special or of another size.
+Status CheckSize(const std::string& directory, const BackupFile& file);
+// Checks the size, and only then reads the file. kCancelled: the program was interrupted.
+Status CheckContent(store::Files& files, const std::string& directory, const BackupFile& file);
 
 // What the rows in a shard's directory say of themselves: slot and totals. Reads all of them.
 struct RowsSummary {

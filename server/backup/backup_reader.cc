@@ -1,5 +1,6 @@
 // Backup: reading one that is finished.
 #include <algorithm>
+#include <filesystem>
 
 #include "decree/backup.h"
 #include "kv/api/backup.h"
@@ -19,19 +20,39 @@ Error NoShard(std::uint32_t shard) {
   return Error(Errc::kNotFound, "the backup has no shard " + std::to_string(shard));
 }
 
-Status VerifyFile(store::Files& files, const std::string& place, const BackupFile& file) {
-  const std::string path = place + "/" + file.name;
-  const Result<bool> there = files.Exists(path);
-  if (!there) return there.error();
-  if (!*there) return Error(Errc::kCorruption, path + " is missing");
-  const Result<BackupFile> found = backup::SumFile(files, place, file.name);
-  if (!found) return found.error();
-  if (found->bytes != file.bytes) {
-    return Error(Errc::kCorruption, path + " has " + std::to_string(found->bytes) +
-                                        " bytes, the manifest says " + std::to_string(file.bytes));
+// Whether RocksDB reads a file of this name although nothing refers to it.
+bool IsReadImplicitly(std::string_view name) {
+  const std::size_t digits = name.find_first_not_of("0123456789");
+  return name == "IDENTITY" || (digits > 0 && name.ends_with(".log") && digits + 4 == name.size());
+}
+
+// Other files, such as those of a file manager, are never opened.
+Status CheckUnlisted(const std::string& place, const std::string& name) {
+  constexpr std::uint64_t kMaxIdentityBytes = 4096;
+  const std::string path = place + "/" + name;
+  // These two change the records by being there, as after one backup was copied over another.
+  if (name != store::kUndoFile && name != kRangeFile) {
+    if (!IsReadImplicitly(name)) return {};
+    if (Status regular = backup::RejectSpecial(path); !regular) return regular;
+    std::error_code unreadable;
+    const std::uint64_t harmless_bytes = name == "IDENTITY" ? kMaxIdentityBytes : 0;
+    if (std::filesystem::file_size(path, unreadable) <= harmless_bytes) return {};
   }
-  if (found->checksum == file.checksum) return {};
-  return Error(Errc::kCorruption, path + " is damaged: its checksum does not match the manifest");
+  return Error(Errc::kCorruption, path + " is not in the manifest");
+}
+
+// Checks the type and size of every file that reading the shard opens, and opens none.
+Status CheckShardDirectory(const std::string& place, const std::vector<BackupFile>& listed) {
+  for (const BackupFile& file : listed) {
+    if (Status sized = backup::CheckSize(place, file); !sized) return sized;
+  }
+  const auto names = store::SystemFiles()->List(place);
+  if (!names) return names.error();
+  for (const std::string& name : *names) {
+    if (std::ranges::count(listed, name, &BackupFile::name) > 0) continue;
+    if (Status harmless = CheckUnlisted(place, name); !harmless) return harmless;
+  }
+  return {};
 }
 
 }  // namespace
@@ -62,6 +83,9 @@ Result<Backup> Backup::OpenPartial(const std::string& directory) {
     }
     return Error(Errc::kNotFound, directory + ": no backup found");
   }
+  if (Status regular = backup::RejectSpecial(directory + backup::kManifest); !regular) {
+    return regular.error();
+  }
   const Result<std::string> text = store::ReadWholeFile(*files, directory + backup::kManifest);
   if (!text) return text.error();
   Result<BackupManifest> manifest = backup::FromText(*text);
@@ -75,15 +99,9 @@ Status Backup::VerifyFiles(std::uint32_t shard) const {
   const std::string place = backup::ShardDirectory(directory_, shard);
   const auto files = store::SystemFiles();
   const std::vector<BackupFile>& listed = manifest_.shards[shard].files;
+  if (Status sized = CheckShardDirectory(place, listed); !sized) return sized;
   for (const BackupFile& file : listed) {
-    if (Status whole = VerifyFile(*files, place, file); !whole) return whole;
-  }
-  // These two change the records by being there, as after one backup was copied over another.
-  for (const std::string name : {store::kUndoFile.data(), kRangeFile}) {
-    if (std::ranges::count(listed, name, &BackupFile::name) > 0) continue;
-    const Result<bool> stray = files->Exists(place + "/" + name);
-    if (!stray) return stray.error();
-    if (*stray) return Error(Errc::kCorruption, place + "/" + name + " is not in the manifest");
+    if (Status whole = backup::CheckContent(*files, place, file); !whole) return whole;
   }
   return {};
 }
@@ -105,7 +123,11 @@ Status Backup::ForEach(std::uint32_t shard,
                        const std::function<void(const BackupRecord&)>& visit) const {
   if (shard >= manifest_.shards.size()) return NoShard(shard);
   if (manifest_.gaps.missing.contains(shard)) return {};
-  return backup::VisitRecords(backup::ShardDirectory(directory_, shard), visit);
+  const std::string place = backup::ShardDirectory(directory_, shard);
+  if (Status sized = CheckShardDirectory(place, manifest_.shards[shard].files); !sized) {
+    return sized;
+  }
+  return backup::VisitRecords(place, visit);
 }
 
 }  // namespace decree

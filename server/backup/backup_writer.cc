@@ -66,6 +66,11 @@ Status CheckPlace(store::Files& files, const std::string& directory) {
     return Error(Errc::kPreconditionFailed,
                  directory + " already contains a backup; choose another directory");
   }
+  for (const std::string& path :
+       {directory + backup::kUnfinished, directory + backup::kManifest + ".tmp"}) {
+    const Status regular = backup::RejectSpecial(path);
+    if (!regular) return Error(Errc::kPreconditionFailed, regular.error().detail());
+  }
   if (names->empty() || has(backup::kUnfinished)) return {};
   return Error(Errc::kPreconditionFailed,
                directory + " is not empty and is not a backup; choose an empty directory");
@@ -141,11 +146,13 @@ struct BackupWriter::Impl {
 
 // What lies there already, of a try that was broken off. Nobody may have synced it.
 Result<bool> BackupWriter::Impl::Keep(const std::string& path, const BackupFile& file) {
-  const Result<bool> there = files->Exists(path);
-  if (!there || !*there) return there;
-  const auto found = backup::SumFile(*files, store::DirectoryOf(path), file.name);
-  if (!found) return found.error();
-  if (!Same(*found, file)) return false;
+  // The earlier attempt may have linked it to a base.
+  std::error_code missing;
+  if (options.full && std::filesystem::hard_link_count(path, missing) != 1) return false;
+  if (Status same = backup::CheckContent(*files, store::DirectoryOf(path), file); !same) {
+    if (same.error() == Errc::kCorruption) return false;
+    return same.error();
+  }
   const auto opened = files->Open(path, store::File::Mode::kRead);
   if (!opened) return opened.error();
   if (Status synced = (*opened)->Sync(); !synced) return Discard(path, synced.error());
@@ -163,10 +170,16 @@ Result<bool> BackupWriter::Impl::LinkToBase(std::uint32_t shard, const std::stri
   });
   if (!has) return false;
   const std::string place = backup::ShardDirectory(base->directory(), earlier->shard);
-  const auto found = backup::SumFile(*files, place, file.name);
-  if (!found || !Same(*found, file)) return false;
+  if (Status same = backup::CheckContent(*files, place, file); !same) {
+    if (same.error() == Errc::kCancelled) return same.error();
+    return false;
+  }
+  // A hard link to a symbolic link would not keep the file, and may lead elsewhere from here.
+  std::error_code error;
+  const std::string original = std::filesystem::canonical(place + "/" + file.name, error);
+  if (error) return false;
   if (Status removed = Remove(path); !removed) return removed.error();
-  const Status linked = files->Link(place + "/" + file.name, path);
+  const Status linked = files->Link(original, path);
   if (!linked && linked.error() != Errc::kImpossible) return linked.error();
   return static_cast<bool>(linked);
 }
