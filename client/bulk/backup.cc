@@ -28,6 +28,7 @@ std::optional<Result<BackupReport>> CopyCluster(const BackupRequest& request,
   }
   const auto writer = BackupWriter::Begin(options);
   if (!writer) return writer.error();
+  if (const Status noted = request.on_locked(); !noted) return noted.error();
   BackupRun run(request, calls, db, **writer, ranges);
   if (const Status copied = run.Run(request.partial ? &*map : nullptr); !copied) {
     if (request.partial && copied.error() == Errc::kConflict) return std::nullopt;

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 
@@ -18,6 +19,8 @@ struct BackupRequest {
   bool partial = false;                                 // shards without a quorum are no error
   std::chrono::milliseconds timeout = kDefaultTimeout;  // of reading the shard map
   ProgressSink progress = IgnoreProgress;
+  // Called once the directory exists and is locked. An error ends the backup.
+  std::function<Status()> on_locked = [] { return Status(); };
 };
 
 struct BackupReport {

@@ -95,6 +95,16 @@ std::string Joined(const std::vector<std::string>& words, const char* between) {
   return text;
 }
 
+// From version 2.5, CLI11 reads a value such as [[11]] as [1] with every character doubled, so such
+// values are doubled once more.
+std::string EscapeForParser(const std::string& value) {
+  constexpr bool kHalvesValues = CLI11_VERSION_MAJOR * 100 + CLI11_VERSION_MINOR >= 205;
+  if (!kHalvesValues || !value.starts_with("[[") || !value.ends_with("]]")) return value;
+  std::string doubled;
+  for (const char c : value) doubled.append(2, c);
+  return doubled;
+}
+
 CommandWords WordsOf(const CLI::App& app) { return WordsUnder(app, CommandPath(app.get_parent())); }
 
 }  // namespace decree::cli

@@ -34,6 +34,9 @@ struct CommandWords {
 
 std::string Joined(const std::vector<std::string>& words, const char* between);
 
+// What CLI11 must be given so that it reads `value`.
+std::string EscapeForParser(const std::string& value);
+
 // Without what is hidden, in the order of --help.
 CommandWords WordsOf(const CLI::App& app);
 

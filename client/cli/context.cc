@@ -271,19 +271,14 @@ void DefineCli(CLI::App& app, Context& context) {
 
 namespace {
 
-// CLI11 takes the arguments in reverse. From version 2.5, it also reads a value such as [[11]] as
-// [1] with every character doubled, so such values are doubled once more.
+// CLI11 takes the arguments in reverse.
 std::vector<std::string> ForParser(std::vector<std::string> arguments) {
-  constexpr bool kHalvesValues = CLI11_VERSION_MAJOR * 100 + CLI11_VERSION_MINOR >= 205;
   bool has_options = true;
   for (std::string& argument : arguments) {
     has_options = has_options && argument != "--";
     const std::size_t start =
         has_options && argument.starts_with("--") ? argument.find('=') + 1 : 0;
-    const std::string value = argument.substr(start);
-    if (!kHalvesValues || !value.starts_with("[[") || !value.ends_with("]]")) continue;
-    argument.resize(start);
-    for (const char c : value) argument.append(2, c);
+    argument.replace(start, std::string::npos, EscapeForParser(argument.substr(start)));
   }
   return {arguments.rbegin(), arguments.rend()};
 }

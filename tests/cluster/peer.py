@@ -13,6 +13,10 @@ _xxhash = ctypes.CDLL("libxxhash.so.0")
 _xxhash.XXH3_64bits.restype = ctypes.c_uint64
 
 
+def hash64(data):
+    return _xxhash.XXH3_64bits(data, ctypes.c_size_t(len(data)))
+
+
 def _varint(number):
     out = b""
     while number >= 0x80:
@@ -28,7 +32,7 @@ def _numbers(*values):
 def _frame(kind, payload):
     head = struct.pack("<4sHHI", b"DCR1", kind, 0, len(payload))
     covered = head + payload
-    checksum = _xxhash.XXH3_64bits(covered, ctypes.c_size_t(len(covered)))
+    checksum = hash64(covered)
     return head + struct.pack("<Q", checksum) + payload
 
 

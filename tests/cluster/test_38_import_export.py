@@ -236,8 +236,8 @@ def test_an_import_resumes_only_with_its_prefix(cluster):
     path = _write(cluster, "records.jsonl", first + b'{"key":"b"}\n')
     expect(cluster.cli("import", path, "--prefix", "x/").returncode == 1, "line 2 has no value")
     _write(cluster, "records.jsonl", first + b'{"key":"b","value":"2"}\n')
-    for other in (("--prefix", "y/"), ()):
-        expect(cluster.cli("import", path, "--resume", *other).returncode == 1, other)
+    for other in ("y/", ""):
+        expect(cluster.cli("import", path, "--resume", "--prefix", other).returncode == 1, other)
     _ok(cluster, "import", path, "--resume", "--prefix", "x/")
     expect(_ok(cluster, "scan").stdout == b"x/a\t1\nx/b\t2\n", "the keys")
 

@@ -2,6 +2,7 @@
 
 #include <cstdio>
 #include <fstream>
+#include <iomanip>
 #include <utility>
 
 #include "client/bulk/start_operation.h"
@@ -39,7 +40,8 @@ Result<std::unique_ptr<ExportSnapshot>> ExportSnapshot::Take(const Client& db,
 Result<std::unique_ptr<ExportSnapshot>> ExportSnapshot::Resume(const Client& db,
                                                                const std::string& id_file) {
   std::string text;
-  std::ifstream(id_file) >> text;
+  constexpr int kMaxIdBytes = 4 << 20;
+  std::ifstream(id_file) >> std::setw(kMaxIdBytes) >> text;
   Result<ReadSnapshotId> id = ReadSnapshotId::Parse(text);
   if (!id) return Error(Errc::kSnapshotExpired, id_file + " does not name the earlier snapshot");
   return std::make_unique<ExportSnapshot>(

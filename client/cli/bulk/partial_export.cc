@@ -2,14 +2,13 @@
 
 #include <fcntl.h>
 #include <sys/file.h>
-#include <sys/stat.h>
 
 #include <algorithm>
-#include <cstdio>
 #include <filesystem>
 #include <fstream>
 #include <utility>
 
+#include "client/cli/bulk/file_access.h"
 #include "client/cli/bulk/gzip_file.h"
 #include "client/cli/input/record_reader.h"
 #include "kv/text/whole_text.h"
@@ -42,20 +41,6 @@ Status LockPartialFile(const Descriptor& file, const std::string& path) {
   if (errno != ENOENT && errno != ENOTDIR) return Error(Errc::kIo, LastSystemError());
   return Error(Errc::kIo,
                "no such directory: " + std::filesystem::path(path).parent_path().string());
-}
-
-Status ReplaceDurably(const Descriptor& file, const std::string& path, const std::string& target) {
-  struct stat former{};
-  // Some file systems have no permissions to set.
-  if (stat(target.c_str(), &former) == 0) fchmod(file.get(), former.st_mode & 07777);
-  if (fsync(file.get()) != 0) return Error(Errc::kIo, "cannot sync: " + LastSystemError());
-  if (std::rename(path.c_str(), target.c_str()) != 0) return Error(Errc::kIo, LastSystemError());
-  const std::filesystem::path parent = std::filesystem::path(target).parent_path() / ".";
-  const Descriptor directory(open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (directory.valid() && fsync(directory.get()) == 0) return {};
-  // A write-only directory cannot be opened, and some file systems do not sync directories.
-  if (errno == EACCES || errno == EINVAL) return {};
-  return Error(Errc::kIo, "cannot sync its directory: " + LastSystemError());
 }
 
 }  // namespace
@@ -98,8 +83,7 @@ Result<std::string> PartialExport::TruncateToLastRecord(RecordFormat format) con
 Status PartialExport::Publish(const std::string& target, bool compress) const {
   if (!compress) return ReplaceDurably(file_, path_, target);
   const std::string packed_path = path_ + ".gz";
-  const Descriptor packed(
-      open(packed_path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644));
+  const Descriptor packed(CreateNewFile(packed_path));
   if (!packed.valid()) return Error(Errc::kIo, packed_path + ": " + LastSystemError());
   Status done = GzipFile(file_.get(), packed.get());
   if (done) done = ReplaceDurably(packed, packed_path, target);

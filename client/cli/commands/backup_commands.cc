@@ -1,8 +1,10 @@
 // backup, backup verify
+#include <filesystem>
 #include <iostream>
 
 #include "client/bulk/backup.h"
 #include "client/bulk/shard_gaps.h"
+#include "client/cli/bulk/resumable_job.h"
 #include "client/cli/context.h"
 #include "client/cli/interrupt.h"
 #include "client/cli/progress.h"
@@ -18,7 +20,8 @@ struct BackupArgs {
   bool partial = false;
 };
 
-std::string NextStep(const Error& error) {
+std::string NextStep(const Error& error, const ResumableJob& job) {
+  std::string resume = "the backup is incomplete; run `" + job.ResumeCommand() + "` to resume it";
   switch (error.code()) {
     case Errc::kPreconditionFailed:
       return "choose a directory that does not exist yet";
@@ -28,10 +31,9 @@ std::string NextStep(const Error& error) {
     case Errc::kWrongCluster:
       return {};
     case Errc::kUnavailable:
-      return "the backup is incomplete; run the same command again to resume it, with --partial "
-             "if a quorum is lost";
+      return resume + ", with --partial if a quorum is lost";
     default:
-      return "the backup is incomplete; run the same command again to resume it";
+      return resume;
   }
 }
 
@@ -93,7 +95,25 @@ int Report(Context& context, const BackupOptions& options, const bulk::BackupRep
   return context.Show(answer, table);
 }
 
-int MakeBackup(Context& context, const BackupOptions& options, bool partial) {
+// Sets the saved options. Returns an exit code if the backup cannot be resumed.
+std::optional<int> ResumeBackup(Context& context, const std::string& directory,
+                                const std::string& state_path, ResumableJob& job) {
+  std::error_code none;
+  if (!std::filesystem::exists(directory + "/UNFINISHED", none)) return std::nullopt;
+  const auto saved = ReadJobState(state_path);
+  if (!saved) return job.RefuseState(context, saved.error(), state_path);
+  return *saved ? job.Resume(context, **saved, state_path) : std::nullopt;
+}
+
+int MakeBackup(Context& context, CLI::App& command, const BackupArgs& args) {
+  const BackupOptions& options = args.options;
+  // Each run copies the shards as they are then, so --partial concerns that run alone.
+  ResumableJob job(command, options.directory,
+                   {.per_run = {"--partial"}, .addable = {"--base", "--full"}});
+  const std::string state_path = options.directory + "/JOB";
+  if (const auto refused = ResumeBackup(context, options.directory, state_path, job)) {
+    return *refused;
+  }
   const auto client = context.ConnectOptions();
   if (!client) return context.Fail(client.error());
   auto keys = client::LoadKeys(*client);
@@ -101,14 +121,20 @@ int MakeBackup(Context& context, const BackupOptions& options, bool partial) {
   client::NodeCalls calls(client->endpoints, std::move(*keys));
   const auto db = Client::Connect(*client);
   if (!db) return context.Fail(db.error());
-  if (const auto map = calls.FetchMap(context.timeout()); !map) return context.Fail(map.error());
+  const auto map = calls.FetchMap(context.timeout());
+  if (!map) return context.Fail(map.error());
+  const auto save_options = [&] {
+    if (job.options().empty()) return Status();
+    return WriteJobState(state_path, {job.options(), (*map)->cluster.value});
+  };
   const InterruptGuard guard;
-  const auto done = bulk::BackUp(
-      {options, partial, context.timeout(), ShowPhases(context.err, context.err_is_terminal)},
-      calls, *db);
+  const auto done = bulk::BackUp({options, args.partial, context.timeout(),
+                                  ShowPhases(context.err, context.err_is_terminal), save_options},
+                                 calls, *db);
+  if (done) RemoveJobState(state_path);
   if (done) return Report(context, options, *done);
   const Error& error = done.error();
-  return context.FailWith(ExitOf(error.code()), error.ToString(), NextStep(error));
+  return context.FailWith(ExitOf(error.code()), error.ToString(), NextStep(error, job));
 }
 
 int Verify(Context& context, const std::string& directory) {
@@ -122,8 +148,8 @@ int Verify(Context& context, const std::string& directory) {
   const auto shards = static_cast<std::uint32_t>(backup->manifest().shards.size());
   Progress progress(context.err, context.err_is_terminal, "verify", shards);
   for (std::uint32_t shard = 0; shard < shards; ++shard) {
-    if (Interrupted()) return kExitInterrupted;
     const Status whole = backup->Verify(shard);
+    if (Interrupted()) return kExitInterrupted;
     if (!whole) {
       const std::uint32_t id = backup->manifest().shards[shard].range.id;
       progress.EndLine();
@@ -183,10 +209,10 @@ void AddBackupCommand(CLI::App& app, Context& context) {
   backup->add_flag("--partial", args->partial,
                    "If shards have lost their quorum, save what their surviving replicas hold, "
                    "and list the shards that are missing or may be old.");
-  backup->callback([&context, args, directory, verify] {
+  backup->callback([&context, args, backup, directory, verify] {
     if (!verify->parsed() && directory->count() == 0) throw CLI::RequiredError("DIR");
-    context.run = [args, verifies = verify->parsed()](Context& c) {
-      return verifies ? Verify(c, args->verified) : MakeBackup(c, args->options, args->partial);
+    context.run = [args, backup, verifies = verify->parsed()](Context& c) {
+      return verifies ? Verify(c, args->verified) : MakeBackup(c, *backup, *args);
     };
   });
 }

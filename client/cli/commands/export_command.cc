@@ -12,7 +12,9 @@
 #include "client/bulk/ordered_jobs.h"
 #include "client/bulk/shard_gaps.h"
 #include "client/cli/bulk/export_snapshot.h"
+#include "client/cli/bulk/file_access.h"
 #include "client/cli/bulk/partial_export.h"
+#include "client/cli/bulk/resumable_job.h"
 #include "client/cli/bulk/rows.h"
 #include "client/cli/bulk/surviving_parts.h"
 #include "client/cli/context.h"
@@ -283,6 +285,36 @@ std::string PartialPath(const ExportArgs& args) {
   return args.file + "." + std::to_string(Hash64(args.format + "/" + args.prefix)) + end;
 }
 
+std::string ExportStatePath(const ExportArgs& args) { return args.file + ".decree-export"; }
+
+// Where the export that saved `options` gathers its rows.
+std::string SavedPartialPath(const std::string& file, JobOptions options) {
+  return PartialPath({.file = file,
+                      .format = options["--format"],
+                      .prefix = options["--prefix"],
+                      .snapshot = options["--snapshot"] == "true"});
+}
+
+// Sets the saved options in `args`. Returns an exit code if the export cannot be resumed.
+std::optional<int> ResumeExport(Context& context, const ExportArgs& args, ResumableJob& job,
+                                JobState& saved) {
+  const std::string path = ExportStatePath(args);
+  const auto found = ReadJobState(path);
+  if (!found) return job.RefuseState(context, found.error(), path);
+  const std::string own = PartialPath(args);
+  const std::string latest = *found ? SavedPartialPath(args.file, (*found)->options) : "";
+  std::error_code none;
+  // The state is that of the latest export. An earlier one goes on if its options are repeated.
+  if (latest != own && fs::exists(own, none)) return std::nullopt;
+  if (!fs::exists(latest, none)) {
+    context.err << "warning: found no unfinished export to " << Printable(args.file)
+                << " with these options; starting at the beginning\n";
+    return std::nullopt;
+  }
+  saved = **found;
+  return job.Resume(context, saved, path);
+}
+
 // Null without --snapshot. `partial` is empty for a stream.
 Result<std::unique_ptr<ExportSnapshot>> OpenSnapshot(Context& context, const ExportArgs& args,
                                                      const std::string& partial, bool resumes) {
@@ -297,20 +329,51 @@ int Failed(Context& context, const Status& done, const std::string& what) {
                        : context.Fail(Error(done.error().code(), what + done.error().detail()));
 }
 
+void AdviseOnExport(Context& context, const ExportArgs& args, const ResumableJob& job,
+                    const Error& error) {
+  if (error == Errc::kSnapshotExpired) {
+    context.err << "  next: run the command without --resume to export a new snapshot\n";
+    return;
+  }
+  context.err << "  next: run `" << job.ResumeCommand() << "` to continue"
+              << (args.snapshot ? ", within a minute\n" : "\n");
+  if (error == Errc::kUnavailable) {
+    context.err << "  if a quorum is lost, use --stale instead to export what survives\n";
+  }
+}
+
 // A file appears under its name only when it is complete, with the rights of the one that it
 // replaces.
-int ExportToFile(Context& context, const ExportArgs& args) {
+int ExportToFile(Context& context, const ExportArgs& args, ResumableJob& job) {
+  JobState saved;
+  if (args.resume) {
+    if (const auto refused = ResumeExport(context, args, job, saved)) return *refused;
+  }
   const std::string partial = PartialPath(args);
+  for (const std::string& path : {partial, partial + ".id"}) {
+    const Status regular = RejectSpecialFile(path);
+    if (!regular) return context.FailWith(kExitError, regular.error().detail(), "remove it");
+  }
   const PartialExport output(partial);
   if (!output.locked()) {
     return context.FailWith(
         kExitError, "cannot write to " + args.file + ": " + output.locked().error().detail());
   }
+  const std::string state_path = ExportStatePath(args);
+  const auto cluster = args.stale ? std::uint64_t{0} : FetchClusterId(context);
+  if (cluster && saved.cluster != 0 && saved.cluster != *cluster) {
+    return job.RefuseCluster(context, state_path);
+  }
   const auto last = args.resume ? output.TruncateToLastRecord(FormatOf(args)) : std::string();
   if (!last) return context.Fail(last.error());
   std::ofstream file(partial, std::ios::binary | (args.resume ? std::ios::app : std::ios::trunc));
   if (!file) return context.FailWith(kExitError, "cannot write to " + partial);
-  const auto opened = OpenSnapshot(context, args, partial, !last->empty());
+  // Without a state, the name of the partial file still keeps other options from continuing it.
+  if (cluster && !args.stale && !WriteJobState(state_path, {job.options(), *cluster})) {
+    RemoveJobState(state_path);
+  }
+  const auto opened =
+      cluster ? OpenSnapshot(context, args, partial, !last->empty()) : cluster.error();
   ExportSnapshot* const snapshot = opened ? opened->get() : nullptr;
   ExportRun run(context, args, snapshot, *last, file);
   Status done = opened ? run.Run() : opened.error();
@@ -327,23 +390,19 @@ int ExportToFile(Context& context, const ExportArgs& args) {
   std::error_code failed;
   const bool resumable = !done && fs::file_size(partial, failed) > 0 && !failed && !args.stale;
   if (snapshot != nullptr && !resumable) snapshot->Release();
+  if (!resumable && !args.stale) RemoveJobState(state_path);
   if (done) return kExitOk;
   const int exit = Failed(context, done, args.file + ": ");
-  if (!resumable) {
-    fs::remove(partial, failed);
-  } else if (done.error() == Errc::kSnapshotExpired) {
-    context.err << "  next: run the command without --resume to export a new snapshot\n";
+  if (resumable) {
+    AdviseOnExport(context, args, job, done.error());
   } else {
-    context.err << "  next: run the same command with --resume to continue"
-                << (args.snapshot ? ", within a minute\n" : "\n");
-    if (done.error() == Errc::kUnavailable) {
-      context.err << "  if a quorum is lost, use --stale instead to export what survives\n";
-    }
+    fs::remove(partial, failed);
   }
   return exit;
 }
 
-int Export(Context& context, ExportArgs args) {
+int Export(Context& context, CLI::App& command, ExportArgs& args) {
+  ResumableJob job(command, args.file, {.per_run = {"--stale"}});  // which excludes --resume
   args.name = args.file;
   const InterruptGuard guard(InterruptGuard::End::kSoon);
   std::error_code none;
@@ -358,7 +417,7 @@ int Export(Context& context, ExportArgs args) {
     if (std::ranges::none_of(std::array{".jsonl", ".csv", ".tsv", ".gz"}, is_given)) {
       args.name = args.file;
     }
-    return ExportToFile(context, args);
+    return ExportToFile(context, args, job);
   }
   if (args.resume) {
     return context.FailWith(kExitUsage,
@@ -394,8 +453,8 @@ void AddExportCommand(CLI::App& app, Context& context) {
       ->check(CLI::IsMember({"jsonl", "tsv", "csv"}));
   dump->add_option("--prefix", args->prefix, "Include only keys with this prefix.")
       ->type_name("PREFIX");
-  auto* resume =
-      dump->add_flag("--resume", args->resume, "Continue an interrupted export to FILE.");
+  auto* resume = dump->add_flag("--resume", args->resume,
+                                "Continue an interrupted export to FILE, with its saved options.");
   // A resumed run would not know which shards the earlier one found stale.
   dump->add_flag("--stale", args->stale,
                  "If shards have lost their quorum, export what their surviving replicas hold, and "
@@ -405,8 +464,9 @@ void AddExportCommand(CLI::App& app, Context& context) {
                  "Export the store as of one instant. --resume then works only while that snapshot "
                  "lasts, which is a minute after the interruption.")
       ->excludes("--stale");
-  dump->callback(
-      [&context, args] { context.run = [args](Context& c) { return Export(c, *args); }; });
+  dump->callback([&context, dump, args] {
+    context.run = [dump, args](Context& c) { return Export(c, *dump, *args); };
+  });
 }
 
 }  // namespace decree::cli

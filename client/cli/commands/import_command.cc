@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <deque>
 #include <filesystem>
-#include <fstream>
 #include <iostream>
 #include <optional>
 #include <utility>
@@ -10,6 +9,7 @@
 
 #include "client/bulk/complaints.h"
 #include "client/bulk/importer.h"
+#include "client/cli/bulk/resumable_job.h"
 #include "client/cli/bulk/rows.h"
 #include "client/cli/context.h"
 #include "client/cli/input/input_file.h"
@@ -31,26 +31,18 @@ struct ImportArgs {
   bool if_absent = false;
 };
 
-// How far an import came: the lines up to here are written.
-struct Place {
-  std::uint64_t line = 0;
-  std::uint64_t digest = 0;  // of all these lines, so that another file is not taken for this one
-};
+using Place = ImportPosition;
 
 std::string StatePath(const std::string& file) { return file + ".decree-import"; }
 
-Place ReadState(const std::string& file) {
-  std::ifstream state(StatePath(file));
-  Place place;
-  return state >> place.line >> place.digest ? place : Place();
+// For an import that has written nothing. A resume must not lose its options even then.
+void ResetState(const std::string& file, const JobOptions& options) {
+  if (options.empty() || !WriteJobState(StatePath(file), {.options = options})) {
+    RemoveJobState(StatePath(file));
+  }
 }
 
-void WriteState(const std::string& file, const Place& place) {
-  std::error_code ignored;
-  const std::string next = StatePath(file) + ".new";
-  std::ofstream(next) << place.line << ' ' << place.digest << '\n';
-  std::filesystem::rename(next, StatePath(file), ignored);
-}
+bool HasWritten(const JobState& state) { return state.legacy || state.cluster != 0; }
 
 std::uint64_t InputBytes(const std::string& file) {
   std::error_code none;
@@ -165,17 +157,25 @@ int DryRun(Context& context, const ImportArgs& args, input::RecordReader& reader
 
 class ImportRun {
  public:
-  ImportRun(Context& context, const ImportArgs& args, text::ByteSource& bytes, NotePrinter& notes)
-      : context_(context), args_(args), notes_(notes), reader_(bytes, args.input) {}
+  // `saved` is what an earlier run has left, if this one resumes it.
+  ImportRun(Context& context, const ImportArgs& args, const ResumableJob& job, JobState saved,
+            text::ByteSource& bytes, NotePrinter& notes)
+      : context_(context),
+        args_(args),
+        job_(job),
+        saved_(std::move(saved)),
+        notes_(notes),
+        reader_(bytes, args.input) {}
 
-  int Run(std::uint32_t shards) {
-    const Place done = args_.resume ? ReadState(args_.file) : Place();
+  int Run(std::uint32_t shards, std::uint64_t cluster) {
+    const Place done = saved_.position;
     if (!PassOver(done) && reader_.status()) {
       return context_.FailWith(
           kExitError,
           args_.file + " differs from the file that was imported up to " + reader_.unit() + " " +
               std::to_string(done.line),
-          "use the same options, or run again without --resume to import the whole file");
+          std::string(saved_.legacy ? "use the same options, or " : "") +
+              "run again without --resume to import the whole file");
     }
     // A pipe cannot be read twice, so only its start is checked before the first write.
     std::vector<std::pair<Place, Result<Record>>> first;
@@ -197,6 +197,9 @@ class ImportRun {
     writer_.emplace(*backend, context_.patience());
     importer_.emplace(*writer_, shards, args_.in_flight, context_.patience(), reader_.unit());
     if (args_.if_absent) importer_->KeepExistingKeys();
+    state_ = {job_.options(), cluster, done};
+    // Before the first write, because the import may be killed or its first line may fail.
+    if (from_file()) state_written_ = WriteJobState(StatePath(args_.file), state_);
     const InterruptGuard guard(InterruptGuard::End::kSoon);
     Progress progress(context_.err, context_.err_is_terminal, "import", InputBytes(args_.file));
     for (std::size_t count = 0; !Interrupted() && !importer_->cut_off(); ++count) {
@@ -252,11 +255,15 @@ class ImportRun {
     }
   }
   void SaveState() {
-    next_save_ = Clock::now() + std::chrono::milliseconds(500);
+    const Clock::time_point start = Clock::now();
+    next_save_ = start + std::chrono::milliseconds(500);
     auto place = std::ranges::upper_bound(digests_, importer_->done_up_to(), {}, &Place::line);
     if (place == digests_.begin() || !from_file()) return;
     --place;
-    WriteState(args_.file, *place);
+    state_.position = *place;
+    state_written_ = WriteJobState(StatePath(args_.file), state_);
+    // On a busy disk, syncing takes at most 2% of the time.
+    next_save_ = std::max(next_save_, start + 50 * (Clock::now() - start));
     digests_.erase(digests_.begin(), place);
   }
 
@@ -279,18 +286,20 @@ class ImportRun {
       context_.out << json::serialize(answer) << '\n';
     }
     const bool complete = importer_->failed() == 0 && reader_.status() && !Interrupted();
-    std::error_code ignored;
-    if (complete && from_file()) std::filesystem::remove(StatePath(args_.file), ignored);
+    if (complete && from_file()) RemoveJobState(StatePath(args_.file));
     if (complete) return kExitOk;
     SaveState();
     const bool stopped = importer_->cut_off() || Interrupted();
-    if (!stopped && reader_.status() && importer_->written() == 0 && !args_.resume) {
+    if (!stopped && reader_.status() && importer_->written() == 0 && !HasWritten(saved_)) {
+      if (from_file()) ResetState(args_.file, job_.options());
       context_.err << "  " << kNothingWritten << '\n';
     } else if (from_file()) {
-      context_.err << "  next: "
-                   << (stopped ? "" : "fix the errors above and ")
-                   << "run `decree import --resume " << Printable(args_.file)
-                   << "` with the same options\n";
+      if (!state_written_) {
+        context_.err << "warning: " << Printable(state_written_.error().detail())
+                     << "; a resume needs all options, and may start at the beginning\n";
+      }
+      context_.err << "  next: " << (stopped ? "" : "fix the errors above and ") << "run `"
+                   << job_.ResumeCommand() << "`\n";
     }
     return Interrupted() ? kExitInterrupted : kExitError;
   }
@@ -299,6 +308,10 @@ class ImportRun {
 
   Context& context_;
   const ImportArgs& args_;
+  const ResumableJob& job_;
+  const JobState saved_;
+  JobState state_;
+  Status state_written_;
   NotePrinter& notes_;
   Clock::time_point next_save_;
   input::RecordReader reader_;
@@ -310,15 +323,38 @@ class ImportRun {
   std::deque<Place> digests_;
 };
 
-int Import(Context& context, const ImportArgs& args) {
+// Sets the saved options in `args`. Returns an exit code if the import cannot be resumed.
+std::optional<int> ResumeImport(Context& context, const ImportArgs& args, ResumableJob& job,
+                                JobState& saved) {
+  const std::string path = StatePath(args.file);
+  const auto found = ReadJobState(path);
+  if (!found) return job.RefuseState(context, found.error(), path);
+  saved = found->value_or(JobState());
+  if (*found && !saved.legacy) return job.Resume(context, saved, path);
+  if (args.if_absent) return std::nullopt;
+  context.err << "warning: " << Printable(path)
+              << (saved.legacy ? " is from an earlier release, and does not say whether "
+                                 "--if-absent was given"
+                               : " does not exist, so the import starts at the beginning")
+              << "; existing keys are overwritten\n";
+  return std::nullopt;
+}
+
+int Import(Context& context, CLI::App& command, ImportArgs& args) {
   auto bytes = input::OpenInput(args.file, context.in);
   if (!bytes) return context.Fail(bytes.error());
+  // A record without a unit is an error that asks for --ttl-unit, so a resume may add it.
+  ResumableJob job(command, args.file,
+                   {.per_run = {"--dry-run", "--in-flight"}, .addable = {"--ttl-unit"}});
+  const bool has_state = !args.dry_run && args.file != "-";
+  JobState saved;
+  if (has_state && args.resume) {
+    if (const auto refused = ResumeImport(context, args, job, saved)) return *refused;
+  }
+  if (has_state && !HasWritten(saved)) ResetState(args.file, job.options());
+  args.input.first_wins = args.if_absent;
   NotePrinter notes(context.err);
   std::error_code none;
-  // The state of an earlier import does not apply to this one.
-  if (!args.resume && !args.dry_run && args.file != "-") {
-    std::filesystem::remove(StatePath(args.file), none);
-  }
   if (args.dry_run || (args.file != "-" && std::filesystem::is_regular_file(args.file, none))) {
     input::RecordReader reader(**bytes, args.input);
     if (args.dry_run) return DryRun(context, args, reader);
@@ -333,7 +369,12 @@ int Import(Context& context, const ImportArgs& args) {
   // Reports an unreachable cluster now, instead of after the retries of the first records.
   const auto shards = context.db().ShardCount();
   if (!shards) return context.Fail(shards.error());
-  return ImportRun(context, args, **bytes, notes).Run(*shards);
+  const auto cluster = has_state ? FetchClusterId(context) : std::uint64_t{0};
+  if (!cluster) return context.Fail(cluster.error());
+  if (saved.cluster != 0 && saved.cluster != *cluster) {
+    return job.RefuseCluster(context, StatePath(args.file));
+  }
+  return ImportRun(context, args, job, saved, **bytes, notes).Run(*shards, *cluster);
 }
 
 constexpr char kImportHelp[] =
@@ -373,11 +414,13 @@ void AddImportCommand(CLI::App& app, Context& context) {
   command->add_option("--in-flight", args->in_flight, "Maximum number of records being written.")
       ->check(CLI::Range(1, 100'000))
       ->capture_default_str();
-  command->add_flag("--resume", args->resume, "Continue an interrupted or failed import of FILE.")
+  command
+      ->add_flag("--resume", args->resume,
+                 "Continue an interrupted or failed import of FILE, with its saved options.")
       ->excludes(dry_run);
-  command->callback([&context, args] {
+  command->callback([&context, command, args] {
     args->input.file_name = args->file;
-    context.run = [args](Context& c) { return Import(c, *args); };
+    context.run = [command, args](Context& c) { return Import(c, *command, *args); };
   });
 }
 

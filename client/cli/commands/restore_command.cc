@@ -3,9 +3,11 @@
 
 #include "client/bulk/restore.h"
 #include "client/bulk/shard_gaps.h"
+#include "client/cli/bulk/resumable_job.h"
 #include "client/cli/context.h"
 #include "client/cli/interrupt.h"
 #include "client/cli/progress.h"
+#include "kv/base/check.h"
 
 namespace decree::cli {
 namespace {
@@ -34,17 +36,20 @@ int Report(Context& context, const bulk::RestoreReport& run) {
   return kExitOk;
 }
 
-std::string NextStep(const Error& error, const std::string& directory) {
+std::string NextStep(const Error& error, const std::string& directory, const ResumableJob& job) {
   if (error == Errc::kCorruption) {
-    return "run `decree backup verify " + directory + "` to list the damaged shards";
+    return "run `decree backup verify " + ShellWord(directory) + "` to list the damaged shards";
   }
   if (error == Errc::kConflict || error == Errc::kPreconditionFailed) {
     return "restore into a new cluster that no other client writes to";
   }
-  return "fix the cause, then run `decree restore --resume " + directory + "`";
+  return "fix the cause, then run `" + job.ResumeCommand() + "`";
 }
 
-int Restore(Context& context, const RestoreArgs& args) {
+int Restore(Context& context, CLI::App& command, const RestoreArgs& args) {
+  // Without --accept-loss, a run of a partial backup is refused, so the option cannot get lost.
+  const ResumableJob job(command, args.directory, {.per_run = {"--accept-loss"}});
+  DECREE_CHECK(job.options().empty());  // a restore has no state file to remember any in
   const auto backup = Backup::OpenPartial(args.directory);
   if (!backup) return context.FailWith(ExitOf(backup.error().code()), backup.error().ToString());
   if (const ShardGaps gaps = backup->manifest().GapsById(); !gaps.empty()) {
@@ -68,7 +73,7 @@ int Restore(Context& context, const RestoreArgs& args) {
       context.db());
   if (done) return Report(context, *done);
   return context.FailWith(ExitOf(done.error().code()), done.error().ToString(),
-                          NextStep(done.error(), args.directory));
+                          NextStep(done.error(), args.directory, job));
 }
 
 }  // namespace
@@ -83,8 +88,9 @@ void AddRestoreCommand(CLI::App& app, Context& context) {
   restore->add_flag("--resume", args->resume, "Continue an interrupted restore.");
   restore->add_flag("--accept-loss,--partial", args->accept_loss,
                     "Restore a partial backup, which may lack acknowledged writes.");
-  restore->callback(
-      [&context, args] { context.run = [args](Context& c) { return Restore(c, *args); }; });
+  restore->callback([&context, restore, args] {
+    context.run = [restore, args](Context& c) { return Restore(c, *restore, *args); };
+  });
 }
 
 }  // namespace decree::cli

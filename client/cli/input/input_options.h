@@ -25,6 +25,7 @@ struct InputOptions {
   std::optional<std::chrono::milliseconds> ttl_unit;  // of a "ttl" that is a bare number
   bool may_be_compressed = true;
   std::string key_prefix;
+  bool first_wins = false;  // of records with the same key; it only changes the warning
 };
 
 }  // namespace decree::cli::input

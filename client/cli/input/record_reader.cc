@@ -96,7 +96,7 @@ bool MayBeExport(const text::Head& head, Encoding encoding, std::string_view con
 }  // namespace
 
 RecordReader::RecordReader(text::ByteSource& bytes, const InputOptions& options)
-    : key_prefix_(options.key_prefix) {
+    : key_prefix_(options.key_prefix), repeats_(options.first_wins) {
   state_.status = Open(bytes, options);
 }
 

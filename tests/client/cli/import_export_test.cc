@@ -144,7 +144,7 @@ TEST_F(ImportExportTest, AnExportToATerminalEscapesControlCharactersAndDrawsNoBa
 
 TEST_F(ImportExportTest, FileNamesInAdviceAreEscaped) {
   EXPECT_EQ(Run({"import", Write("in\x1b.csv", "key,value\na,1\n,1\n")}), kExitError);
-  EXPECT_THAT(err_.str(), testing::HasSubstr("in\\x1b.csv` with the same options"));
+  EXPECT_THAT(err_.str(), testing::HasSubstr("in\\x1b.csv'`"));
   terminal_ = true;
   store_.admin["GET /v1/admin/cluster"].body = "{}";
   EXPECT_EQ(Run({"debug", "bundle", dir_->path() + "/out\x1b"}), kExitOk) << err_.str();
