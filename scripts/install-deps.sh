@@ -76,7 +76,7 @@ Packages are installed automatically only on Debian 12 and 13. This system is $s
 $conda_hint
 Or install these yourself; the build names any that it cannot find:
   g++ 12+ or clang 19+, CMake 3.25+, Ninja, pkg-config, Python 3.9+ with PyYAML
-  Boost 1.81+ (headers, JSON, URL), RocksDB 7.8 to 11, OpenSSL 3, xxHash, zlib
+  Boost 1.81+ (headers, JSON, URL), RocksDB 7.8 to 11 (not 8.1 to 8.6), OpenSSL 3, xxHash, zlib
   spdlog, fmt, CLI11, toml++; optionally ccache, mold and mimalloc
 Debian's names for everything that this command needs:
 EOF

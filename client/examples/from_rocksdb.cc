@@ -42,6 +42,7 @@ std::unique_ptr<Db> OpenSource(const std::string& path) {
     Check(Db::OpenForReadOnly(options, path, &opened));
     db.reset(opened);
   }
+  Check(db->VerifyChecksum());  // before RocksDB 8.7, an iterator can silently skip a damaged part
   return db;
 }
 

@@ -1,26 +1,12 @@
 #include "kv/fs/files.h"
 
-#include <errno.h>
-
-#include <cstring>
-#include <utility>
-
+#include "kv/fs/error_class.h"
 #include "kv/fs/io_scheduler.h"
 
 namespace decree::store {
 
 Error SystemError(const std::string& what, const std::string& path, int error_number) {
-  std::string detail = what + " " + path + ": " + std::strerror(error_number);
-  switch (error_number) {
-    case ENOSPC:
-    case EDQUOT:
-      return Error(Errc::kNoSpace, std::move(detail));
-    case EMFILE:
-    case ENFILE:
-      return Error(Errc::kBusy, std::move(detail));
-    default:
-      return Error(Errc::kIo, std::move(detail));
-  }
+  return FileError(FileCall::kOrdinary, what, path, error_number);
 }
 
 bool MayExist(Files& files, const std::string& path) {

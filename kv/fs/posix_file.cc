@@ -15,6 +15,7 @@
 
 #include "kv/base/check.h"
 #include "kv/base/host_process.h"
+#include "kv/fs/error_class.h"
 #include "kv/fs/file_removal.h"
 
 namespace decree::store {
@@ -78,7 +79,7 @@ class PosixFile : public File {
   Status ZeroFill(std::uint64_t from, std::uint64_t to) override {
     const int error =
         ::posix_fallocate(fd_, static_cast<off_t>(from), static_cast<off_t>(to - from));
-    if (error != 0 && error != EOPNOTSUPP && error != EINVAL) {
+    if (error != 0 && ClassifyErrno(FileCall::kOptional, error) != ErrorClass::kUnsupported) {
       return SystemError("allocate", path_, error);
     }
     // The page cache keeps a file in pieces as large as they were written, and each later write and
@@ -119,13 +120,12 @@ class PosixFile : public File {
   Status WriteOutAwaited(std::uint64_t end) override {
     constexpr unsigned kFlags = SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE;
     if (::sync_file_range(fd_, 0, static_cast<off_t>(end), kFlags) == 0) return {};
-    const bool unsupported = errno == ENOSYS || errno == EINVAL || errno == EOPNOTSUPP ||
-                             errno == EPERM;  // from a system call filter
-    return unsupported ? Status() : SystemError("sync_file_range", path_, errno);
+    const Error error = FileError(FileCall::kWriteBack, "sync_file_range", path_, errno);
+    return error == Errc::kImpossible ? Status() : error;
   }
 
   Status Sync() override {
-    if (::fdatasync(fd_) != 0) return SystemError("fdatasync", path_, errno);
+    if (::fdatasync(fd_) != 0) return FileError(FileCall::kSync, "fdatasync", path_, errno);
     return {};
   }
 
@@ -157,7 +157,7 @@ Status Sync(const std::string& directory, bool* sync_failed = nullptr) {
   const int error = ::fsync(fd) == 0 ? 0 : errno;
   ::close(fd);
   if (sync_failed != nullptr) *sync_failed = error != 0;
-  if (error != 0) return SystemError("fsync", directory, error);
+  if (error != 0) return FileError(FileCall::kSync, "fsync", directory, error);
   return {};
 }
 
@@ -184,10 +184,7 @@ class PosixFiles : public Files {
 
   Status Link(const std::string& from, const std::string& to) override {
     if (::link(from.c_str(), to.c_str()) == 0) return {};
-    const bool impossible = errno == ENOENT || errno == EXDEV || errno == EPERM ||
-                            errno == EMLINK || errno == EOPNOTSUPP || errno == ENOSYS;
-    const Error error = SystemError("link to", to, errno);
-    return impossible ? Error(Errc::kImpossible, error.detail()) : error;
+    return FileError(FileCall::kOptional, "link to", to, errno);
   }
 
   Status Rename(const std::string& from, const std::string& to) override {

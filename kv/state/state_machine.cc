@@ -8,6 +8,7 @@
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/base/unknown_format.h"
+#include "kv/engine/failed_read.h"
 #include "kv/engine/pending_rows.h"
 #include "kv/state/earliest_expiry.h"
 #include "kv/state/head_reader.h"
@@ -197,7 +198,7 @@ Result<std::vector<AppliedSlot>> KvMachine::Apply(
   if (impl_->verify_heads) apply.VerifyHeads();
   for (const consensus::ChosenDecree& decree : decrees) {
     Result<AppliedSlot> slot = apply.ApplyDecree(decree);
-    if (!slot) return slot.error();
+    if (!slot) return AsFailedRead(slot.error());
     applied.push_back(std::move(*slot));
   }
   apply.Finish();

@@ -380,8 +380,7 @@ void FileLog::Commit(Items& items) {
   }
   if (!failed_) {
     const Status synced = Sync(items);
-    const bool no_space = !synced && synced.error() == Errc::kNoSpace && options_.waits_for_space;
-    if (no_space && in_spare_time_) return Requeue(items);
+    if (!synced && in_spare_time_ && MayPass(synced.error())) return Requeue(items);
     if (!synced) Fail(synced.error());
   }
   if (!failed_) return Publish(&items[reported], places);
@@ -441,13 +440,16 @@ void FileLog::Note(const Item& item, const LogPlace& place) {
   }
 }
 
-// Pauses so that descriptors or space can be freed. False: do not retry.
+bool FileLog::MayPass(const Error& error) const {
+  return error == Errc::kBusy || (error == Errc::kNoSpace && options_.waits_for_space);
+}
+
+// Pauses so that descriptors, memory or space can be freed. False: do not retry.
 bool FileLog::WaitAfter(const Error& error) {
   constexpr auto kPause = std::chrono::milliseconds(20);
-  const bool no_space = error == Errc::kNoSpace && options_.waits_for_space;
-  if (!may_wait_ || (error != Errc::kBusy && !no_space)) return false;
+  if (!may_wait_ || !MayPass(error)) return false;
   if (options_.later || in_spare_time_) return false;  // whoever could help waits for us
-  if (no_space) segments_->SetSegmentBytes(SegmentBytesFor(0));
+  if (error == Errc::kNoSpace) segments_->SetSegmentBytes(SegmentBytesFor(0));
   // Recover must not wait for space, because its threads also run the jobs that free some.
   if (recycling_ != nullptr) recycling_->unlock();
   std::unique_lock lock(queue_mutex_);

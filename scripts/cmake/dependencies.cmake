@@ -51,6 +51,10 @@ find_package(RocksDB QUIET)
 if(NOT RocksDB_FOUND OR (RocksDB_VERSION AND RocksDB_VERSION VERSION_LESS 7.8))
   decree_without_node("needs RocksDB 7.8 or later. Install it, or set DECREE_ROCKSDB_ROOT.")
 endif()
+if(RocksDB_VERSION VERSION_GREATER_EQUAL 8.1 AND RocksDB_VERSION VERSION_LESS 8.7)
+  decree_without_node("cannot use RocksDB ${RocksDB_VERSION}: in 8.1 to 8.6, a compaction loses \
+rows after a failed read. Install another version, or set DECREE_ROCKSDB_ROOT.")
+endif()
 # tests/tsan.supp names the shared library, and some distributions ship no static one.
 set(DECREE_ROCKSDB RocksDB::rocksdb)
 if(DECREE_SANITIZE STREQUAL "thread" OR NOT TARGET RocksDB::rocksdb)

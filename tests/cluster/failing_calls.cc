@@ -29,6 +29,8 @@ struct Rule {                          // as failing_calls.py packs it
   std::atomic<std::int64_t> error;     // 0: the rule is off
   std::atomic<std::int64_t> failures;  // so far
   std::int64_t max_failures;
+  std::atomic<std::int64_t> calls;
+  std::int64_t every;            // so many calls, one fails
   std::array<char, 256> prefix;  // of the path
   std::array<char, 32> suffix;
 };
@@ -65,6 +67,7 @@ bool Fails(Call call, Target target) {
   Rule& rule = kRules[static_cast<int>(call)];
   const auto error = static_cast<int>(rule.error);
   if (error == 0 || !Matches(rule, target)) return false;
+  if (++rule.calls % rule.every != 0) return false;
   std::int64_t before = rule.failures;
   do {
     if (before >= rule.max_failures) return false;

@@ -22,7 +22,7 @@ SHORTAGES = {
 # What `link` returns on file systems that have no hard links, or no more for this file.
 REFUSED_LINKS = (errno.EPERM, errno.ENOTSUP, errno.EXDEV, errno.EMLINK, errno.ENOSYS, errno.EACCES)
 
-_RULE = struct.Struct("qqq256s32s")
+_RULE = struct.Struct("qqqqq256s32s")
 _NUMBER = struct.Struct("q")
 
 
@@ -48,10 +48,11 @@ class FailingCalls:
             self._rules = mmap.mmap(file.fileno(), 0)
         node.environment.update(LD_PRELOAD=library, FAILING_CALLS=path)
 
-    def fail(self, call, error, suffix="", times=1 << 62):
+    def fail(self, call, error, suffix="", times=1 << 62, every=1):
         at = CALLS.index(call) * _RULE.size
         self.heal(call)
-        self._rules[at:at + _RULE.size] = _RULE.pack(0, 0, times, self._prefix, suffix.encode())
+        self._rules[at:at + _RULE.size] = _RULE.pack(0, 0, times, 0, every, self._prefix,
+                                                     suffix.encode())
         self._set_error(call, error)
 
     def heal(self, *calls):
@@ -63,8 +64,8 @@ class FailingCalls:
         return _RULE.unpack_from(self._rules, CALLS.index(call) * _RULE.size)[1]
 
     @contextlib.contextmanager
-    def failing(self, call, error, suffix="", times=1 << 62):
-        self.fail(call, error, suffix, times)
+    def failing(self, call, error, suffix="", times=1 << 62, every=1):
+        self.fail(call, error, suffix, times, every)
         try:
             yield
         finally:

@@ -5,6 +5,8 @@
 #include <rocksdb/write_batch.h>
 #include <sys/prctl.h>
 
+#include "kv/engine/rocksdb/rocks_recovery.h"
+
 namespace decree::store {
 namespace {
 
@@ -38,26 +40,33 @@ Result<std::unique_ptr<FileDiskFacts>> FileDiskFacts::Open(const std::string& pa
   if (const auto status = OpenWithLazyTimers(options, path, &db); !status.ok()) {
     return RocksError(status, path);
   }
-  return std::unique_ptr<FileDiskFacts>(new FileDiskFacts(path, std::move(db), std::move(shared)));
+  std::unique_ptr<FileDiskFacts> facts(new FileDiskFacts(path, std::move(db), std::move(shared)));
+  if (Status loaded = facts->Load(); !loaded) return loaded.error();
+  return facts;
 }
 
 FileDiskFacts::FileDiskFacts(std::string path, std::unique_ptr<rocksdb::DB> db,
                              std::shared_ptr<RocksShared> shared)
     : path_(std::move(path)), shared_(std::move(shared)), db_(std::move(db)) {}
 
-FileDiskFacts::~FileDiskFacts() = default;
+FileDiskFacts::~FileDiskFacts() { EndErrorRecovery(*db_); }
+
+Status FileDiskFacts::Load() {
+  const std::unique_ptr<rocksdb::Iterator> it(db_->NewIterator(IteratorOptions()));
+  for (it->SeekToFirst(); it->Valid(); it->Next()) {
+    copy_.emplace(it->key().ToString(), it->value().ToString());
+  }
+  return ToStatus(it->status(), path_);
+}
 
 Result<std::optional<std::string>> FileDiskFacts::Get(std::string_view key) {
-  std::string value;
-  const rocksdb::Status status = db_->Get(rocksdb::ReadOptions(), Slice(key), &value);
-  if (status.IsNotFound()) return std::optional<std::string>();
-  if (!status.ok()) return RocksError(status, path_);
-  return std::optional<std::string>(std::move(value));
+  const std::lock_guard lock(copy_mutex_);
+  const auto found = copy_.find(key);
+  return found == copy_.end() ? std::optional<std::string>() : found->second;
 }
 
 Status FileDiskFacts::Put(std::string_view key, std::string_view value) {
-  if (Status room = shared_->CheckRoom(value.size(), path_); !room) return room;
-  return shared_->Written(db_->Put(Synced(), Slice(key), Slice(value)), path_);
+  return PutAll({{std::string(key), std::string(value)}});
 }
 
 Status FileDiskFacts::PutAll(const std::vector<std::pair<std::string, std::string>>& facts) {
@@ -66,22 +75,29 @@ Status FileDiskFacts::PutAll(const std::vector<std::pair<std::string, std::strin
     if (const auto status = batch.Put(key, value); !status.ok()) return RocksError(status, path_);
   }
   if (Status room = shared_->CheckRoom(batch.GetDataSize(), path_); !room) return room;
-  return shared_->Written(db_->Write(Synced(), &batch), path_);
+  const std::lock_guard writing(write_mutex_);
+  if (Status put = shared_->Written(db_->Write(Synced(), &batch), path_); !put) return put;
+  const std::lock_guard lock(copy_mutex_);
+  for (const auto& [key, value] : facts) copy_.insert_or_assign(key, value);
+  return {};
 }
 
 Status FileDiskFacts::Delete(std::string_view key) {
   if (Status room = shared_->CheckRoom(0, path_); !room) return room;
-  return shared_->Written(db_->Delete(Synced(), Slice(key)), path_);
+  const std::lock_guard writing(write_mutex_);
+  if (Status gone = shared_->Written(db_->Delete(Synced(), Slice(key)), path_); !gone) return gone;
+  const std::lock_guard lock(copy_mutex_);
+  copy_.erase(std::string(key));
+  return {};
 }
 
 Result<std::vector<std::pair<std::string, std::string>>> FileDiskFacts::List(
     std::string_view prefix) {
   std::vector<std::pair<std::string, std::string>> facts;
-  const std::unique_ptr<rocksdb::Iterator> it(db_->NewIterator(IteratorOptions()));
-  for (it->Seek(Slice(prefix)); it->Valid() && it->key().starts_with(Slice(prefix)); it->Next()) {
-    facts.emplace_back(it->key().ToString(), it->value().ToString());
+  const std::lock_guard lock(copy_mutex_);
+  for (auto it = copy_.lower_bound(prefix); it != copy_.end() && it->first.starts_with(prefix);) {
+    facts.emplace_back(*it++);
   }
-  if (!it->status().ok()) return RocksError(it->status(), path_);
   return facts;
 }
 

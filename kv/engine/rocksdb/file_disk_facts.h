@@ -1,7 +1,11 @@
-// The small durable facts of a disk: a RocksDB whose every write is synced.
+// The small durable facts of a disk: a RocksDB whose every write is synced. Reads come from a copy
+// in memory, so that they neither wait for the disk nor fail for lack of descriptors or memory.
 #pragma once
 
+#include <functional>
+#include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -33,9 +37,14 @@ class FileDiskFacts {
   FileDiskFacts(std::string path, std::unique_ptr<rocksdb::DB> db,
                 std::shared_ptr<RocksShared> shared);
 
+  Status Load();
+
   const std::string path_;
   const std::shared_ptr<RocksShared> shared_;  // outlives db_
   const std::unique_ptr<rocksdb::DB> db_;
+  std::mutex write_mutex_;  // so that the copy changes in the database's order
+  std::mutex copy_mutex_;
+  std::map<std::string, std::string, std::less<>> copy_;
 };
 
 }  // namespace decree::store

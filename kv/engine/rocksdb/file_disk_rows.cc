@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "kv/base/bug.h"
+#include "kv/engine/rocksdb/rocks_sequence.h"
 #include "kv/engine/rocksdb/rocks_snapshot.h"
 
 namespace decree::store {
@@ -163,8 +164,9 @@ Result<std::shared_ptr<LazyDatabase>> FileDiskRows::OpenExisting(LazyDatabase::O
   return std::make_shared<LazyDatabase>(std::move(options), *std::move(writable), nullptr);
 }
 
-// Opens the database read-only. Null if it has a compaction to run or leftover files to delete, or
-// does not open: opening it for writing tells damage from an I/O error.
+// Opens the database read-only. Null if it has a compaction to run, leftover files to delete or
+// rows at sequence number 0, or does not open: opening it for writing tells damage from an I/O
+// error.
 Result<std::shared_ptr<RocksDatabase>> FileDiskRows::OpenIfSettled(
     const LazyDatabase::Options& options) {
   auto database = OpenRocksDatabaseReadOnly(options.path, shared_, options.use);
@@ -172,7 +174,8 @@ Result<std::shared_ptr<RocksDatabase>> FileDiskRows::OpenIfSettled(
   const Result<std::vector<std::string>> names = files_->List(options.path);
   if (!names) return names.error();
   const auto data_files = static_cast<std::size_t>(std::ranges::count_if(*names, IsDataFile));
-  if ((*database)->NeedsCompaction() || (*database)->CountDataFiles() != data_files) {
+  if ((*database)->NeedsCompaction() || (*database)->CountDataFiles() != data_files ||
+      (data_files > 0 && IsAtSequenceZero((*database)->db()))) {
     return std::shared_ptr<RocksDatabase>();
   }
   // The replica takes these rows for durable, but a killed process may not have synced their last

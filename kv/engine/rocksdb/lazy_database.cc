@@ -5,6 +5,7 @@
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
+#include "kv/engine/failed_read.h"
 
 namespace decree::store {
 namespace {
@@ -120,6 +121,10 @@ Result<std::shared_ptr<RocksEngine>> LazyDatabase::OpenForWriting() {
     before = layers_;
     lock.unlock();
     auto opened = OpenWritable(before.read_only.get());
+    if (!opened && opened.error() == kFailedRead) {
+      options_.use->OnReadError({Errc::kIo, opened.error().detail()});
+      return Error(Errc::kBusy, opened.error().detail());
+    }
     if (!opened && opened.error() == Errc::kBusy) return opened.error();
     if (!opened && options_.shared->sync_failed())
       options_.shared->OnFailure(opened.error());  // P8

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "kv/base/check.h"
+#include "kv/engine/rocksdb/rocks_status.h"
 #include "kv/fs/io_scheduler.h"
 
 namespace decree::store {
@@ -23,12 +24,14 @@ rocksdb::IOStatus RefuseToBlock() {
   return rocksdb::IOStatus::Busy();
 }
 
-// IsTooManyFiles recognises an error by the system's text for it.
-rocksdb::IOStatus TableError(const std::string& what, int error) {
+// A failed read has lost no write, so RocksDB may repeat its flush or compaction. If the error
+// lasts, the replica is repaired.
+rocksdb::IOStatus TableError(const std::string& path, int error) {
   const std::string reason = std::generic_category().message(error);
-  if (error == ENOENT) return rocksdb::IOStatus::PathNotFound(what, reason);
-  rocksdb::IOStatus status = rocksdb::IOStatus::IOError(what, reason);
-  status.SetRetryable(error == EMFILE || error == ENFILE);
+  if (error == ENOENT) return rocksdb::IOStatus::PathNotFound("cannot open " + path, reason);
+  rocksdb::IOStatus status =
+      rocksdb::IOStatus::IOError(std::string(kFailedTableReadText) + " " + path, reason);
+  status.SetRetryable(true);
   return status;
 }
 
@@ -51,16 +54,17 @@ class TableFile : public rocksdb::FSRandomAccessFile {
     if (opened_) YieldToRequests();
     int open_error = 0;
     const auto fd = file_->Open(&open_error);
-    if (!fd) return TableError("cannot open " + file_->path(), open_error);
+    if (!fd) return TableError(file_->path(), open_error);
     std::size_t done = 0;
+    bool repeated = false;  // one failure need not fail a request or an opening
     while (done < size) {
       const ssize_t got =
           ::pread(fd->get(), scratch + done, size - done, static_cast<off_t>(offset + done));
       if (got == 0) break;
       if (got > 0) {
         done += static_cast<std::size_t>(got);
-      } else if (const int error = errno; error != EINTR) {
-        return TableError("cannot read " + file_->path(), error);
+      } else if (const int error = errno; error != EINTR && std::exchange(repeated, true)) {
+        return TableError(file_->path(), error);
       }
     }
     *result = {scratch, done};
@@ -141,7 +145,7 @@ rocksdb::IOStatus NonBlockingFiles::NewRandomAccessFile(
   if (must_not_block) return RefuseToBlock();
   const BlobOpenings::Scope opening(*openings_, path);
   auto table = std::make_unique<CachedFile>(tables_, path);
-  if (int error = 0; !table->Open(&error)) return TableError("cannot open " + path, error);
+  if (int error = 0; !table->Open(&error)) return TableError(path, error);
   *file = std::make_unique<TableFile>(std::move(table), openings_);
   return rocksdb::IOStatus::OK();
 }

@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <utility>
 
-#include "kv/engine/rocksdb/rocks_files.h"
+#include "kv/engine/rocksdb/rocks_status.h"
 
 namespace decree::store {
 namespace {
@@ -27,9 +27,8 @@ class ClosedDirectory : public rocksdb::FSDirectory {
     IOStatus status = rocksdb::FileSystem::Default()->NewDirectory(path_, options, &open, debug);
     if (status.ok()) return open->FsyncWithDirOptions(options, debug, why);
     // No sync returns this subcode, so the disk is not blamed (rocks_reserve_files.cc).
-    status = IOStatus::PathNotFound("cannot open a directory", status.ToString());
-    status.SetRetryable(IsTooManyFiles(status));
-    return status;
+    return RetryableIfTransient(
+        IOStatus::PathNotFound("cannot open a directory", status.ToString()));
   }
   IOStatus Close(const IOOptions&, IODebugContext*) override { return IOStatus::OK(); }
 

@@ -1,11 +1,8 @@
 #include "kv/engine/rocksdb/rocks_blobs.h"
 
-#include <rocksdb/env.h>
 #include <rocksdb/metadata.h>
 
 #include <algorithm>
-#include <map>
-#include <string>
 #include <utility>
 
 namespace decree::store {
@@ -21,22 +18,6 @@ constexpr std::uint64_t kMaxBlobGroupBytes = std::uint64_t{512} << 20;
 std::uint64_t IntPropertyOf(rocksdb::DB& db, const rocksdb::Slice& name) {
   std::uint64_t value = 0;
   return db.GetIntProperty(name, &value) ? value : 0;
-}
-
-std::map<std::string, std::uint64_t> DataFileSizes(rocksdb::DB& db) {
-  std::map<std::string, std::uint64_t> sizes;
-  const auto add = [&](const std::string& name, std::uint64_t bytes) {
-    sizes[db.GetName() + (name.starts_with('/') ? "" : "/") + name] = bytes;
-  };
-  rocksdb::ColumnFamilyMetaData metadata;
-  db.GetColumnFamilyMetaData(&metadata);
-  for (const rocksdb::LevelMetaData& level : metadata.levels) {
-    for (const rocksdb::SstFileMetaData& table : level.files) add(table.name, table.size);
-  }
-  for (const rocksdb::BlobMetaData& blob : metadata.blob_files) {
-    add(blob.blob_file_name, blob.blob_file_size);
-  }
-  return sizes;
 }
 
 }  // namespace
@@ -103,19 +84,6 @@ std::vector<rocksdb::BlobMetaData> BlobFilesOf(rocksdb::DB& db) {
 std::uint64_t LiveFileBytes(rocksdb::DB& db) {
   return IntPropertyOf(db, rocksdb::DB::Properties::kLiveSstFilesSize) +
          IntPropertyOf(db, rocksdb::DB::Properties::kLiveBlobFileSize);
-}
-
-rocksdb::Status CheckDataFiles(rocksdb::DB& db) {
-  for (const auto& [path, expected] : DataFileSizes(db)) {
-    std::uint64_t bytes = 0;
-    const rocksdb::Status found = db.GetEnv()->GetFileSize(path, &bytes);
-    if (found.ok() && bytes == expected) continue;
-    if (!DataFileSizes(db).contains(path)) continue;  // a compaction has just removed it
-    if (!found.ok()) return rocksdb::Status::Corruption(found.ToString());
-    return rocksdb::Status::Corruption(path + " has " + std::to_string(bytes) +
-                                       " bytes, the manifest says " + std::to_string(expected));
-  }
-  return rocksdb::Status::OK();
 }
 
 }  // namespace decree::store

@@ -42,8 +42,4 @@ std::vector<rocksdb::BlobMetaData> BlobFilesOf(rocksdb::DB& db);
 // The size of the current tables and blob files.
 std::uint64_t LiveFileBytes(rocksdb::DB& db);
 
-// Corruption if a table or blob file is missing or has the wrong size. DB::Open checks no blob
-// file, and from RocksDB 10.5 on only some of the tables.
-rocksdb::Status CheckDataFiles(rocksdb::DB& db);
-
 }  // namespace decree::store

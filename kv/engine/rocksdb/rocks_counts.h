@@ -16,7 +16,7 @@
 #include <utility>
 
 #include "kv/engine/rocksdb/rocks_blobs.h"
-#include "kv/engine/rocksdb/rocks_reserve_files.h"
+#include "kv/engine/rocksdb/rocks_status.h"
 
 namespace decree::store {
 

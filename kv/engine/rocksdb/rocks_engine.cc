@@ -14,14 +14,17 @@
 
 #include "kv/base/mark.h"
 #include "kv/base/process_exit.h"
+#include "kv/engine/failed_read.h"
 #include "kv/engine/rocksdb/rocks_blobs.h"
 #include "kv/engine/rocksdb/rocks_files.h"
 #include "kv/engine/rocksdb/rocks_filter_pass.h"
 #include "kv/engine/rocksdb/rocks_ingest.h"
 #include "kv/engine/rocksdb/rocks_last_level.h"
-#include "kv/engine/rocksdb/rocks_reserve_files.h"
+#include "kv/engine/rocksdb/rocks_recovery.h"
+#include "kv/engine/rocksdb/rocks_sequence.h"
 #include "kv/engine/rocksdb/rocks_snapshot.h"
 #include "kv/engine/rocksdb/rocks_statics.h"
+#include "kv/engine/rocksdb/rocks_verify.h"
 #include "kv/engine/rocksdb/rocks_view.h"
 #include "kv/engine/row_table.h"
 
@@ -90,15 +93,22 @@ Error EngineClosed(const RocksDatabase& database) {
   return Error(Errc::kCancelled, database.path() + ": the database is closed");
 }
 
+// A manual compaction would wait for them forever, on the disk's only thread for such work.
+Error TablesStuck(const RocksDatabase& database) {
+  return {Errc::kBusy, database.path() + ": cannot compact until the database has been reopened; " +
+                           "wait until it is idle, or restart the node"};
+}
+
 // An idle replica would otherwise hear of a failed compaction only with its next write.
 class CompactionDamage : public rocksdb::EventListener {
  public:
   explicit CompactionDamage(std::shared_ptr<RowsUse> use) : use_(std::move(use)) {}
 
   void OnCompactionCompleted(rocksdb::DB* db, const rocksdb::CompactionJobInfo& job) override {
-    if (!job.status.IsCorruption() && !job.status.IsPathNotFound()) return;
+    const bool unread = IsFailedTableRead(job.status);
+    if (!unread && !job.status.IsCorruption() && !job.status.IsPathNotFound()) return;
     const Error error = RocksError(job.status, db->GetName());
-    if (error == Errc::kCorruption) use_->OnReadError(error);
+    if (unread || error == Errc::kCorruption) use_->OnReadError(error);
   }
 
  private:
@@ -116,10 +126,14 @@ Result<std::shared_ptr<RocksDatabase>> OpenInstance(const std::string& path,
   options.level0_file_num_compaction_trigger = RocksSizing::kCopiedLevel0Tables;
   std::unique_ptr<rocksdb::DB> db;
   if (const auto status = OpenRocks(options, path, access, &db); !status.ok()) {
-    return RocksError(status, path);
+    const Error error = RocksError(status, path);
+    return IsFailedTableRead(status) ? AsFailedRead(error) : error;
   }
-  return std::make_shared<RocksDatabase>(path, std::move(db), access, std::move(shared),
-                                         std::move(use), std::move(filter));
+  auto database = std::make_shared<RocksDatabase>(path, std::move(db), access, std::move(shared),
+                                                  std::move(use), std::move(filter));
+  if (access == RocksAccess::kReadOnly) return database;
+  if (Status raised = database->LeaveSequenceZero(); !raised) return raised.error();
+  return database;
 }
 
 // Each step goes to the end of the queue, and does not hold the database while it waits there.
@@ -167,6 +181,7 @@ RocksDatabase::RocksDatabase(std::string path, std::unique_ptr<rocksdb::DB> db, 
 
 RocksDatabase::~RocksDatabase() {
   const rocksdb::DB* const closed = db_.get();
+  EndErrorRecovery(*db_);
   CloseRocks(std::move(db_));
   shared_->counts().Forget(closed);
   if (access_ == RocksAccess::kReadWrite) shared_->counts().ForgetRefusedFlush(path_);
@@ -191,17 +206,34 @@ Status RocksDatabase::Write(std::span<const RowChange> changes) {
   return Written(written);
 }
 
+Status RocksDatabase::WriteTombstone(std::string_view key) {
+  const RowChange absent{key, std::nullopt};
+  return Write({&absent, 1});
+}
+
+// Stored rows get the new number at once, and not with the next write, which may never come. If
+// that flush is refused, the number in memory protects them, and the next opening tries again.
+Status RocksDatabase::LeaveSequenceZero() {
+  if (!IsAtSequenceZero(*db_)) return {};
+  Status raised = WriteTombstone(kUnusedRowKey);
+  if (!raised || CountDataFiles() == 0 || disk_full()) return raised;
+  SOMETIMES(rows_at_sequence_zero_opened);
+  raised = Flush();
+  return !raised && raised.error() == Errc::kBusy ? Status() : raised;
+}
+
 Status RocksDatabase::Ingest(const RowTable& table, const std::string& staging) {
   const std::vector<RowChange> rows = table.Changes();
   // RocksDB 7.8 does not keep a filter's pass apart from an ingestion. A flush can wait for space.
   if (filter_->Get() || disk_full() || !CanIngest(rows)) return Write(rows);
   // An ingested file goes to the last level above the keys in its range. This one holds the first
-  // file in level 0.
-  if (bytes() == 0) {
-    const RowChange absent{rows.back().key, std::nullopt};
-    if (Status written = Write({&absent, 1}); !written) return written;
+  // file in level 0. It must not delete a row, because it is durable before that file is.
+  std::string unused;
+  if (CountDataFiles() == 0 && db_->Get({}, Slice(rows.back().key), &unused).IsNotFound()) {
+    if (Status written = WriteTombstone(rows.back().key); !written) return written;
   }
-  // The files are durable at once, so all earlier rows must be.
+  // The files are durable at once, so all earlier rows must be, and so must the sequence number.
+  DECREE_CHECK(!IsAtSequenceZero(*db_));
   Status status = unflushed_bytes() > 0 ? Flush() : Status();
   if (status) {
     // A lift may wait for the compactions of other replicas, and this thread serves all flushes.
@@ -236,13 +268,17 @@ int RocksDatabase::Level0TriggerFor(bool checkpoint) {
   return early ? RocksSizing::kDeferredLevel0Tables : RocksSizing::kLevel0Tables;
 }
 
+// RocksDB retries a refused flush. In version 11 that retry waits for all other flush requests, so
+// repeating ours would postpone it forever. Before 9.5, a lift meanwhile can fail an assertion.
+Status RocksDatabase::CheckNoFlushIsRetried() const {
+  if (!flush_refused_ || Property(*db_, rocksdb::DB::Properties::kNumImmutableMemTable) == 0)
+    return {};
+  return Error(Errc::kBusy, path_ + ": a flush is waiting for descriptors, memory or space");
+}
+
 Status RocksDatabase::Flush(bool for_checkpoint) {
   if (lift_failed_) return Error(Errc::kIo, path_ + ": a write to the manifest has failed");
-  // RocksDB retries a flush that lacked a descriptor or space. In version 11 that retry waits
-  // for all other flush requests, so repeating ours would postpone it forever.
-  if (flush_refused_ && Property(*db_, rocksdb::DB::Properties::kNumImmutableMemTable) > 0) {
-    return Error(Errc::kBusy, path_ + ": a flush is waiting for descriptors or space");
-  }
+  if (Status idle = CheckNoFlushIsRetried(); !idle) return idle;
   const int trigger = Level0TriggerFor(for_checkpoint);
   if (unflushed_bytes() > 0 && !disk_full()) {
     MergeSmallTables(*db_, *shared_);
@@ -273,8 +309,7 @@ bool RocksDatabase::NeedsCompaction() const {
 }
 
 Status RocksDatabase::Verify() const {
-  rocksdb::Status status = CheckDataFiles(*db_);
-  if (status.ok()) status = db_->VerifyFileChecksums(rocksdb::ReadOptions());
+  const rocksdb::Status status = VerifyDataFiles(*db_);
   if (status.ok()) return {};
   const Error error = RocksError(status, path_);
   use_->OnReadError(error);
@@ -321,7 +356,10 @@ Status RocksDatabase::LiftIfIdle() { return NeedsCompaction() || disk_full() ? S
 Status RocksDatabase::Lift() {
   const std::lock_guard lock(last_level_mutex_);
   if (closing_) return EngineClosed(*this);
+  if (Status idle = CheckNoFlushIsRetried(); !idle) return idle;
+  if (tables_stuck_) return TablesStuck(*this);
   Status lifted = CompactionResult(LiftLastLevel(*db_, closing_));
+  if (kFailedLiftKeepsTables && !lifted && lifted.error() == Errc::kBusy) tables_stuck_ = true;
   // RocksDB goes on after this write to its manifest has failed, but the disk must not (P8).
   if (!lifted && lifted.error() == Errc::kIo) {
     lift_failed_ = true;
@@ -369,6 +407,7 @@ std::shared_ptr<FilterPass> RocksDatabase::NewFilterPass() {
 Status RocksDatabase::FilterStep(FilterPass& pass) {
   constexpr auto kConflictPause = std::chrono::milliseconds(20);
   if (closing_) return EngineClosed(*this);
+  if (tables_stuck_) return TablesStuck(*this);
   const rocksdb::Status step = [&] {
     const PacedScope paced(shared_->scheduler(), [this] { return shared_->CompactionPriority(); });
     return pass.Step(*db_);
@@ -389,7 +428,7 @@ Status RocksDatabase::CompactionResult(const rocksdb::Status& status) const {
   if (IsTableWithoutSpace(status)) {
     return Error(Errc::kNoSpace, path_ + ": compaction needs free space for the remaining keys");
   }
-  return ToStatus(status, path_);
+  return ToWriteStatus(status, path_);
 }
 
 RocksEngine::RocksEngine(std::shared_ptr<RocksDatabase> database, EnginePools pools,

@@ -35,6 +35,8 @@ class RocksDatabase {
   const std::string& path() const { return path_; }
   const std::shared_ptr<Files>& files() const { return shared_->files(); }
   Status Write(std::span<const RowChange> changes);
+  // Call it before anything else uses a writable instance (rocks_sequence.h).
+  Status LeaveSequenceZero();
   // As Write, but straight into table files if it can. They are built in the directory `staging`.
   Status Ingest(const RowTable& table, const std::string& staging);
   // Returns when everything written before the call is durable.
@@ -76,6 +78,8 @@ class RocksDatabase {
   void CountBackgroundRead() const { shared_->counts().CountBackgroundRead(); }
 
  private:
+  Status CheckNoFlushIsRetried() const;
+  Status WriteTombstone(std::string_view key);
   int Level0TriggerFor(bool checkpoint);  // of the flush that is about to run
   Status Rewrite(std::size_t blob_files);  // all tables, and so many of the oldest blob files
   Status Lift();
@@ -101,6 +105,7 @@ class RocksDatabase {
   std::atomic<bool> collection_queued_{false};
   std::atomic<bool> lift_due_{false};  // as of the opening or the last flush
   std::atomic<bool> lift_failed_{false};
+  std::atomic<bool> tables_stuck_{false};  // see kFailedLiftKeepsTables
   std::mutex last_level_mutex_;        // RocksDB 7.8 does not keep a lift and an ingestion apart
   const std::shared_ptr<const void> pass_token_ = std::make_shared<char>();  // each pass holds it
   std::atomic<bool> closing_{false};
@@ -166,6 +171,7 @@ class RocksEngine : public Engine {
 };
 
 // Opens the rows in a directory; `create` makes an empty database of a missing or empty directory.
+// kFailedRead: a table could not be read (kv/engine/failed_read.h).
 Result<std::shared_ptr<RocksDatabase>> OpenRocksDatabase(
     const std::string& path, bool create, std::shared_ptr<RocksShared> shared,
     std::shared_ptr<RowsUse> use = std::make_shared<RowsUse>(),

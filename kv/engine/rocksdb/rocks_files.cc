@@ -1,21 +1,13 @@
 #include "kv/engine/rocksdb/rocks_files.h"
 
-#include <errno.h>
-
-#include <cstring>
-
 #include "kv/base/check.h"
 #include "kv/base/process_exit.h"
+#include "kv/engine/rocksdb/rocks_status.h"
 
 namespace decree::store {
 namespace {
 
 thread_local std::set<std::string>* kept_links = nullptr;
-
-rocksdb::IOStatus Retryable(rocksdb::IOStatus status) {
-  if (IsTooManyFiles(status)) status.SetRetryable(true);
-  return status;
-}
 
 bool IsOptions(const std::string& path) {
   const std::size_t name = path.rfind('/') + 1;  // 0: there is no slash
@@ -28,6 +20,16 @@ bool IsCheckpoint(std::string_view directory) {
 
 bool NeedsNoSync(const std::string& path) {
   return IsOptions(path) || IsCheckpoint(std::string_view(path).substr(0, path.rfind('/')));
+}
+
+// Before RocksDB 9.6, two failed changes in a row make it take its live manifest for obsolete. In
+// doubt the file stays, and a later scan of the directory removes it.
+bool MayBeLiveManifest(rocksdb::FileSystem& files, const std::string& path) {
+  const std::size_t name = path.rfind('/') + 1;
+  if (!path.substr(name).starts_with("MANIFEST-")) return false;
+  std::string current;
+  const auto read = rocksdb::ReadFileToString(&files, path.substr(0, name) + "CURRENT", &current);
+  return read.ok() ? current == path.substr(name) + "\n" : !read.IsPathNotFound();
 }
 
 class UnsyncedFile : public rocksdb::FSWritableFileOwnerWrapper {
@@ -59,39 +61,33 @@ class Directory : public rocksdb::FSDirectoryWrapper {
 
 }  // namespace
 
-// RocksDB keeps the number of an error only as its text.
-bool IsTooManyFiles(const rocksdb::Status& status) {
-  if (!status.IsIOError() || status.getState() == nullptr) return false;
-  return std::strstr(status.getState(), std::strerror(EMFILE)) != nullptr ||
-         std::strstr(status.getState(), std::strerror(ENFILE)) != nullptr;
-}
-
 rocksdb::IOStatus AsSyncResult(rocksdb::IOStatus status, const SyncFailures& failures) {
   PauseIfExiting();  // an exit does not wait for a slow sync
   const std::string_view text = status.getState() == nullptr ? "" : status.getState();
   if (!status.IsIOError()) return status;
   failures.Report();
-  return rocksdb::IOStatus::IOError("a sync failed", text);
+  return rocksdb::IOStatus::IOError(kFailedSyncText, text);
 }
 
 rocksdb::IOStatus RocksFiles::NewSequentialFile(const std::string& path,
                                                 const rocksdb::FileOptions& options,
                                                 std::unique_ptr<rocksdb::FSSequentialFile>* file,
                                                 rocksdb::IODebugContext* debug) {
-  return Retryable(target()->NewSequentialFile(path, options, file, debug));
+  return RetryableIfTransient(target()->NewSequentialFile(path, options, file, debug));
 }
 
 rocksdb::IOStatus RocksFiles::NewRandomAccessFile(
     const std::string& path, const rocksdb::FileOptions& options,
     std::unique_ptr<rocksdb::FSRandomAccessFile>* file, rocksdb::IODebugContext* debug) {
-  return Retryable(target()->NewRandomAccessFile(path, options, file, debug));
+  return RetryableIfTransient(target()->NewRandomAccessFile(path, options, file, debug));
 }
 
 rocksdb::IOStatus RocksFiles::NewWritableFile(const std::string& path,
                                               const rocksdb::FileOptions& options,
                                               std::unique_ptr<rocksdb::FSWritableFile>* file,
                                               rocksdb::IODebugContext* debug) {
-  rocksdb::IOStatus opened = Retryable(target()->NewWritableFile(path, options, file, debug));
+  rocksdb::IOStatus opened =
+      RetryableIfTransient(target()->NewWritableFile(path, options, file, debug));
   if (opened.ok() && NeedsNoSync(path)) *file = std::make_unique<UnsyncedFile>(std::move(*file));
   return opened;
 }
@@ -100,22 +96,54 @@ rocksdb::IOStatus RocksFiles::NewDirectory(const std::string& path,
                                            const rocksdb::IOOptions& options,
                                            std::unique_ptr<rocksdb::FSDirectory>* directory,
                                            rocksdb::IODebugContext* debug) {
-  rocksdb::IOStatus opened = Retryable(target()->NewDirectory(path, options, directory, debug));
+  rocksdb::IOStatus opened =
+      RetryableIfTransient(target()->NewDirectory(path, options, directory, debug));
   if (!opened.ok()) return opened;
   *directory = std::make_unique<Directory>(std::move(*directory), IsCheckpoint(path));
   return opened;
+}
+
+// After a failed stat, RocksDB says that the path is no directory.
+rocksdb::IOStatus RocksFiles::CreateDirIfMissing(const std::string& path,
+                                                 const rocksdb::IOOptions& options,
+                                                 rocksdb::IODebugContext* debug) {
+  rocksdb::IOStatus created = target()->CreateDirIfMissing(path, options, debug);
+  if (created.ok()) return created;
+  bool is_directory = false;
+  rocksdb::IOStatus found = target()->IsDirectory(path, options, &is_directory, debug);
+  return IsTransient(found) || (found.ok() && is_directory) ? found : created;
+}
+
+// RocksDB's own check drops the text of its errno, so a failed one is repeated with stat.
+rocksdb::IOStatus RocksFiles::FileExists(const std::string& path, const rocksdb::IOOptions& options,
+                                         rocksdb::IODebugContext* debug) {
+  rocksdb::IOStatus found = target()->FileExists(path, options, debug);
+  if (!found.IsIOError()) return found;
+  std::uint64_t size = 0;
+  found = GetFileSize(path, options, &size, debug);
+  return found.IsPathNotFound() ? rocksdb::IOStatus::NotFound() : found;
+}
+
+rocksdb::IOStatus RocksFiles::GetFileSize(const std::string& path,
+                                          const rocksdb::IOOptions& options, std::uint64_t* size,
+                                          rocksdb::IODebugContext* debug) {
+  return RetryableIfTransient(target()->GetFileSize(path, options, size, debug));
 }
 
 rocksdb::IOStatus RocksFiles::LinkFile(const std::string& from, const std::string& to,
                                        const rocksdb::IOOptions& options,
                                        rocksdb::IODebugContext* debug) {
   if (kept_links != nullptr) kept_links->insert(to);
-  return target()->LinkFile(from, to, options, debug);
+  rocksdb::IOStatus linked = target()->LinkFile(from, to, options, debug);
+  if (linked.ok() || ClassifyStatus(FileCall::kOptional, linked) != ErrorClass::kUnsupported)
+    return linked;
+  return rocksdb::IOStatus::NotSupported(linked.ToString());
 }
 
 rocksdb::IOStatus RocksFiles::DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
                                          rocksdb::IODebugContext* debug) {
   if (kept_links != nullptr && kept_links->contains(path)) return rocksdb::IOStatus::OK();
+  if (MayBeLiveManifest(*target(), path)) return rocksdb::IOStatus::OK();
   return target()->DeleteFile(path, options, debug);
 }
 

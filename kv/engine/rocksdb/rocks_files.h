@@ -1,11 +1,12 @@
 // The file system as RocksDB sees it. OPTIONS files, which it writes whenever a database is opened
-// and nobody here reads, wait for no disk: half of what an opening waits for. Too many open files
-// say nothing about the disk: RocksDB is told that such a call can be made again, so it keeps the
-// rows open and tries a flush or compaction later instead of giving the database up.
+// and nobody here reads, wait for no disk: half of what an opening waits for. Transient errors and
+// refused links say nothing about the disk (kv/fs/error_class.h). RocksDB is told to try a flush or
+// compaction again later, or to copy the file, instead of giving the database up.
 #pragma once
 
 #include <rocksdb/file_system.h>
 
+#include <cstdint>
 #include <memory>
 #include <set>
 #include <string>
@@ -43,6 +44,12 @@ class RocksFiles : public rocksdb::FileSystemWrapper {
   rocksdb::IOStatus NewDirectory(const std::string& path, const rocksdb::IOOptions& options,
                                  std::unique_ptr<rocksdb::FSDirectory>* directory,
                                  rocksdb::IODebugContext* debug) override;
+  rocksdb::IOStatus CreateDirIfMissing(const std::string& path, const rocksdb::IOOptions& options,
+                                       rocksdb::IODebugContext* debug) override;
+  rocksdb::IOStatus FileExists(const std::string& path, const rocksdb::IOOptions& options,
+                               rocksdb::IODebugContext* debug) override;
+  rocksdb::IOStatus GetFileSize(const std::string& path, const rocksdb::IOOptions& options,
+                                std::uint64_t* size, rocksdb::IODebugContext* debug) override;
   rocksdb::IOStatus LinkFile(const std::string& from, const std::string& to,
                              const rocksdb::IOOptions& options,
                              rocksdb::IODebugContext* debug) override;
@@ -63,8 +70,5 @@ class KeepLinksScope {
  private:
   std::set<std::string> links_;
 };
-
-// EMFILE or ENFILE, of this process or of the machine.
-bool IsTooManyFiles(const rocksdb::Status& status);
 
 }  // namespace decree::store

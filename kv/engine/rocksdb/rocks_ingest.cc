@@ -1,6 +1,7 @@
 #include "kv/engine/rocksdb/rocks_ingest.h"
 
 #include <rocksdb/sst_file_writer.h>
+#include <rocksdb/version.h>
 
 #include <algorithm>
 #include <atomic>
@@ -64,7 +65,9 @@ rocksdb::IngestExternalFileOptions IngestOptions() {
   rocksdb::IngestExternalFileOptions options;
   options.move_files = true;
   options.allow_blocking_flush = false;
-  options.write_global_seqno = false;    // it would change the file after its checksum was taken
+#if ROCKSDB_MAJOR < 8  // later versions default to this, and 11.12 has no such option
+  options.write_global_seqno = false;  // it would change the file after its checksum was taken
+#endif
   options.verify_file_checksum = false;  // it would read the file again
   return options;
 }

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <rocksdb/db.h>
+#include <rocksdb/version.h>
 
 #include <atomic>
 #include <string_view>
@@ -16,6 +17,10 @@ namespace decree::store {
 bool FitsLastLevel(rocksdb::DB& db, std::string_view first, std::string_view last);
 
 bool IsLiftDue(rocksdb::DB& db);
+
+// In these versions, a failed lift leaves its tables marked as being compacted.
+inline constexpr bool kFailedLiftKeepsTables =
+    ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR >= 710 && ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR < 907;
 
 // Moves the last level's files, if it has any. Only if its first key was written again are the
 // tables around that key rewritten. Flushes wait meanwhile, and it waits for the running

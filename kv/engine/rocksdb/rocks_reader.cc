@@ -37,7 +37,8 @@ class ReadOnlyRows : public RowView {
   ~ReadOnlyRows() override { CloseRocks(std::move(db_)); }
 
   Status Open() {
-    const auto opened = OpenRocks(shared_.RowOptions(), path_, RocksAccess::kReadOnly, &db_);
+    const auto opened =
+        OpenRocks(shared_.ReadOnlyRowOptions(), path_, RocksAccess::kReadOnly, &db_);
     return ToStatus(opened, path_);
   }
 

@@ -1,12 +1,11 @@
 #include "kv/engine/rocksdb/rocks_reserve_files.h"
 
-#include <cerrno>
 #include <string>
 #include <string_view>
-#include <system_error>
 #include <utility>
 
 #include "kv/engine/rocksdb/rocks_files.h"
+#include "kv/engine/rocksdb/rocks_status.h"
 
 namespace decree::store {
 namespace {
@@ -15,16 +14,8 @@ using rocksdb::IODebugContext;
 using rocksdb::IOOptions;
 using rocksdb::IOStatus;
 
-constexpr std::string_view kTableWithoutSpace = "no space for a table file";
-
 std::string_view StateOf(const rocksdb::Status& status) {
   return status.IsIOError() && status.getState() != nullptr ? status.getState() : "";
-}
-
-// RocksDB has no code for EDQUOT, and keeps only its text.
-bool LacksSpace(const IOStatus& status) {
-  if (status.ok()) return false;
-  return status.IsNoSpace() || StateOf(status).ends_with(std::generic_category().message(EDQUOT));
 }
 
 template <class Call>
@@ -32,14 +23,26 @@ IOStatus RetryUntilSpace(FileReserve& reserve, ReserveUse use, std::uint64_t byt
                          const Call& call) {
   for (;;) {
     IOStatus status = call();
-    if (!LacksSpace(status)) return status;
+    if (status.ok() || ClassifyStatus(FileCall::kOrdinary, status) != ErrorClass::kNoSpace)
+      return status;
     if (reserve.Release(bytes, use)) continue;
     if (use == ReserveUse::kTables) {
-      IOStatus retryable = IOStatus::IOError(kTableWithoutSpace, StateOf(status));
+      IOStatus retryable = IOStatus::IOError(kTableWithoutSpaceText, StateOf(status));
       retryable.SetRetryable(true);
       return retryable;
     }
     if (!reserve.AwaitSpace()) return IOStatus::NoSpace(StateOf(status));
+  }
+}
+
+// Not for calls that need a descriptor, because the waiting thread may be the one to close some.
+template <class Call>
+IOStatus RetryChange(FileReserve& reserve, ReserveUse use, std::uint64_t bytes, const Call& call) {
+  for (;;) {
+    IOStatus status = RetryUntilSpace(reserve, use, bytes, call);
+    if (use == ReserveUse::kTables) return RetryableIfTransient(std::move(status));
+    // Never retryable: before 9.6, RocksDB would reuse the sequence number of a failed log record.
+    if (!IsTransient(status) || !reserve.AwaitSpace()) return status;
   }
 }
 
@@ -55,7 +58,7 @@ class ReserveWritableFile : public rocksdb::FSWritableFileOwnerWrapper {
   // A failed append may have written a part, which leaves the file position undefined.
   IOStatus Append(const rocksdb::Slice& data, const IOOptions& options,
                   IODebugContext* debug) override {
-    IOStatus status = RetryUntilSpace(*reserve_, use_, data.size(), [&] {
+    IOStatus status = RetryChange(*reserve_, use_, data.size(), [&] {
       IOStatus appended = positioned_ ? target()->PositionedAppend(data, size_, options, debug)
                                       : target()->Append(data, options, debug);
       positioned_ = positioned_ || !appended.ok();
@@ -157,7 +160,7 @@ class ReserveFileSystem : public rocksdb::FileSystemWrapper {
  private:
   template <class Call>
   IOStatus AddName(const Call& call) {
-    return RetryUntilSpace(*reserve_, ReserveUse::kEssential, 0, call);
+    return RetryChange(*reserve_, ReserveUse::kEssential, 0, call);
   }
 
   const std::shared_ptr<FileReserve> reserve_;
@@ -172,10 +175,6 @@ std::shared_ptr<rocksdb::FileSystem> RocksFilesWithReserve(
     ReserveUse tables, SyncFailures failures) {
   return std::make_shared<ReserveFileSystem>(files, std::move(reserve), tables,
                                              std::move(failures));
-}
-
-bool IsTableWithoutSpace(const rocksdb::Status& status) {
-  return StateOf(status).find(kTableWithoutSpace) != std::string_view::npos;
 }
 
 }  // namespace decree::store

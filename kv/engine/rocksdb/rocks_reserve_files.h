@@ -1,7 +1,7 @@
-// Keeps lack of space (ENOSPC, EDQUOT) away from RocksDB, which would stop the database. A call
-// that meets it draws on the reserve. If that is used up, a replica's table fails with a retryable
-// error: RocksDB removes the partial file and repeats the flush or compaction later. Any other file
-// waits for space, because its failure cannot be repaired.
+// Keeps lack of space and transient errors of writes away from RocksDB, which would stop the
+// database. A call that lacks space draws on the reserve. If that does not help, a replica's table
+// fails with a retryable error: RocksDB removes the partial file and repeats the flush or
+// compaction later. Any other file waits, because its failure cannot be repaired.
 #pragma once
 
 #include <rocksdb/file_system.h>
@@ -17,8 +17,5 @@ namespace decree::store {
 std::shared_ptr<rocksdb::FileSystem> RocksFilesWithReserve(
     const std::shared_ptr<rocksdb::FileSystem>& files, std::shared_ptr<FileReserve> reserve,
     ReserveUse tables, SyncFailures failures = {});
-
-// Whether it is that retryable error.
-bool IsTableWithoutSpace(const rocksdb::Status& status);
 
 }  // namespace decree::store

@@ -18,11 +18,12 @@
 #include "kv/base/host_process.h"
 #include "kv/engine/rocksdb/nonblocking_files.h"
 #include "kv/engine/rocksdb/replica_files.h"
-#include "kv/engine/rocksdb/rocks_blobs.h"
 #include "kv/engine/rocksdb/rocks_checksum.h"
 #include "kv/engine/rocksdb/rocks_files.h"
+#include "kv/engine/rocksdb/rocks_recovery.h"
 #include "kv/engine/rocksdb/rocks_reserve_files.h"
 #include "kv/engine/rocksdb/rocks_sizing.h"
+#include "kv/engine/rocksdb/rocks_verify.h"
 
 namespace decree::store {
 namespace {
@@ -60,6 +61,15 @@ std::shared_ptr<rocksdb::Env> RowEnv(const std::shared_ptr<FileCache>& tables,
   const auto files = std::make_shared<ReplicaFiles>();
   return OwnEnv(std::make_shared<NonBlockingFiles>(files, tables, openings), options,
                 ReserveUse::kTables, std::move(threads));
+}
+
+// It reads tables as the replicas do, so that a failed read does not stop the database.
+std::shared_ptr<rocksdb::Env> FactEnv(const RocksSharedOptions& options,
+                                      std::shared_ptr<RocksThreads> threads) {
+  const auto files = std::make_shared<NonBlockingFiles>(rocksdb::FileSystem::Default(),
+                                                        std::make_shared<FileCache>(SIZE_MAX),
+                                                        std::make_shared<BlobOpenings>());
+  return OwnEnv(files, options, ReserveUse::kEssential, std::move(threads));
 }
 
 // On closing a read-only instance, some versions of RocksDB 11 delete the tables that it does not
@@ -130,9 +140,7 @@ RocksShared::RocksShared(const RocksSharedOptions& options)
       threads_(options.env ? nullptr : MakeThreads()),
       row_env_(options.env ? options.env : RowEnv(tables_, blob_openings_, options, threads_)),
       read_only_env_(options.env ? options.env : WithoutDelete(*row_env_, threads_)),
-      env_(options.env ? options.env
-                       : OwnEnv(rocksdb::FileSystem::Default(), options, ReserveUse::kEssential,
-                                threads_)) {}
+      env_(options.env ? options.env : FactEnv(options, threads_)) {}
 
 // The threads end before the members that the priorities read.
 std::shared_ptr<RocksThreads> RocksShared::MakeThreads() {
@@ -195,6 +203,7 @@ rocksdb::Options RocksShared::CommonOptions() const {
   options.max_manifest_file_size = std::uint64_t{4} << 20;
   options.manifest_preallocation_size = 0;  // the default takes 4 MiB of disk for each database
   options.paranoid_checks = true;
+  options.listeners.push_back(NewRecoveryListener());
   // Later versions changed these defaults of RocksDB 7.8. It advises against switching the level
   // layout of an existing database, and an id in the manifest would travel with every snapshot.
   options.level_compaction_dynamic_level_bytes = false;
@@ -330,7 +339,7 @@ rocksdb::Status RocksShared::Flush(rocksdb::DB& db) const {
 }
 
 Status RocksShared::Written(const rocksdb::Status& status, const std::string& path) const {
-  Status written = ToStatus(status, path);
+  Status written = ToWriteStatus(status, path);
   if (!written) OnFailure(written.error());
   return written;
 }

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "kv/base/bug.h"
-#include "kv/engine/rocksdb/rocks_blobs.h"
 #include "kv/engine/rocksdb/rocks_shared.h"
+#include "kv/engine/rocksdb/rocks_verify.h"
 #include "kv/fs/file_removal.h"
 
 namespace decree::store {
@@ -91,7 +91,11 @@ Result<std::shared_ptr<SnapshotSource>> FreezeRocks(rocksdb::DB& db, const std::
   auto snapshot = std::make_shared<RocksSnapshot>(directory, std::move(files), std::move(removals));
   constexpr std::uint64_t kNoFlush = UINT64_MAX;
   if (const auto status = checkpoint->CreateCheckpoint(directory, kNoFlush); !status.ok()) {
-    return RocksError(status, directory);
+    // After failed changes, RocksDB 7.8 names a manifest that only its next change will create.
+    const bool early =
+        status.IsPathNotFound() && status.ToString().find("MANIFEST-") != std::string::npos;
+    const Error error = RocksError(status, directory);
+    return early ? Error(Errc::kBusy, error.detail()) : error;
   }
   if (Status listed = snapshot->ListFiles(*sums); !listed) return listed.error();
   return std::shared_ptr<SnapshotSource>(std::move(snapshot));
@@ -121,7 +125,7 @@ rocksdb::Status CompareTables(rocksdb::DB& db, const std::string& path,
   if (DECREE_BUG(FILE_CHECKSUMS_NOT_COMPARED)) return rocksdb::Status::OK();
   for (const auto& [name, sum] : *wanted) {
     const auto found = arrived.find(name);
-    if (found == arrived.end()) return db.VerifyFileChecksums(rocksdb::ReadOptions());
+    if (found == arrived.end()) return VerifyDataFiles(db);
     if (found->second != sum) {
       return rocksdb::Status::Corruption(name + " does not match its checksum in the manifest");
     }
@@ -134,14 +138,18 @@ rocksdb::Status CompareTables(rocksdb::DB& db, const std::string& path,
 Status CheckRocksFiles(const std::string& path, const RocksShared& shared,
                        const FileChecksums& sums) {
   std::unique_ptr<rocksdb::DB> db;
-  rocksdb::Status status = OpenRocks(shared.RowOptions(), path, RocksAccess::kReadOnly, &db);
+  rocksdb::Status status =
+      OpenRocks(shared.ReadOnlyRowOptions(), path, RocksAccess::kReadOnly, &db);
   if (!status.ok() && DECREE_BUG(MISSING_FILE_IGNORED)) return {};
   // Opening reads no row. What was damaged at its source must not be met for the first time when it
   // is in use here: then it would be this disk that is damaged.
   if (status.ok()) status = CompareTables(*db, path, sums);
   if (status.ok()) return {};
   const Error error = RocksError(status, path);
-  return Error(error == Errc::kNoSpace ? Errc::kNoSpace : Errc::kCorruption, error.detail());
+  // RocksDB reports some kinds of damage as I/O errors, such as a missing CURRENT file.
+  const bool not_read =
+      error == Errc::kNoSpace || error == Errc::kBusy || IsFailedTableRead(status);
+  return not_read ? error : Error(Errc::kCorruption, error.detail());
 }
 
 }  // namespace decree::store

@@ -4,8 +4,7 @@
 #include <string_view>
 #include <system_error>
 
-#include "kv/engine/rocksdb/rocks_files.h"
-#include "kv/engine/rocksdb/rocks_reserve_files.h"
+#include "kv/base/check.h"
 
 namespace decree::store {
 namespace {
@@ -20,6 +19,19 @@ std::string TextOf(const rocksdb::Status& status) {
   return text.erase(checksums, text.find(" in ", checksums) - checksums);
 }
 
+bool Mentions(const rocksdb::Status& status, std::string_view text) {
+  return status.getState() != nullptr &&
+         std::string_view(status.getState()).find(text) != std::string_view::npos;
+}
+
+// 0 if it has none of kClassifiedErrnos.
+int ErrnoOf(const rocksdb::Status& status) {
+  for (const int number : kClassifiedErrnos) {
+    if (Mentions(status, ": " + std::generic_category().message(number))) return number;
+  }
+  return status.IsNoSpace() ? ENOSPC : 0;
+}
+
 // RocksDB does not mark every ENOENT as such. A file that cannot be created is another fault.
 bool LacksAFile(const rocksdb::Status& status) {
   const std::string text = status.ToString();
@@ -30,10 +42,34 @@ bool LacksAFile(const rocksdb::Status& status) {
 
 }  // namespace
 
+ErrorClass ClassifyStatus(FileCall call, const rocksdb::Status& status) {
+  DECREE_CHECK(!status.ok());
+  return Mentions(status, kFailedSyncText) ? ErrorClass::kFailure
+                                           : ClassifyErrno(call, ErrnoOf(status));
+}
+
+bool IsTransient(const rocksdb::Status& status) {
+  return !status.ok() && ClassifyStatus(FileCall::kOrdinary, status) == ErrorClass::kTransient;
+}
+
+bool IsFailedTableRead(const rocksdb::Status& status) {
+  return Mentions(status, std::string(kFailedTableReadText) + " ");
+}
+
+bool IsTableWithoutSpace(const rocksdb::Status& status) {
+  return Mentions(status, kTableWithoutSpaceText);
+}
+
+rocksdb::IOStatus RetryableIfTransient(rocksdb::IOStatus status) {
+  if (IsTransient(status)) status.SetRetryable(true);
+  return status;
+}
+
 Error RocksError(const rocksdb::Status& status, const std::string& path) {
   const std::string detail = path + ": " + TextOf(status);
-  if (IsTooManyFiles(status) || IsTableWithoutSpace(status)) return {Errc::kBusy, detail};
+  if (IsTransient(status) || IsTableWithoutSpace(status)) return {Errc::kBusy, detail};
   if (status.IsNoSpace()) return {Errc::kNoSpace, detail};
+  if (IsFailedTableRead(status)) return {Errc::kIo, detail};
   if (status.IsIOError() && !LacksAFile(status)) return {Errc::kIo, detail};
   if (status.IsShutdownInProgress() || status.IsAborted()) return {Errc::kCancelled, detail};
   return {Errc::kCorruption, detail};
@@ -42,6 +78,11 @@ Error RocksError(const rocksdb::Status& status, const std::string& path) {
 Status ToStatus(const rocksdb::Status& status, const std::string& path) {
   if (status.ok()) return {};
   return RocksError(status, path);
+}
+
+Status ToWriteStatus(const rocksdb::Status& status, const std::string& path) {
+  if (!IsFailedTableRead(status)) return ToStatus(status, path);
+  return Error(Errc::kBusy, RocksError(status, path).detail());
 }
 
 }  // namespace decree::store

@@ -9,6 +9,7 @@
 #include <string>
 #include <utility>
 
+#include "kv/base/check.h"
 #include "kv/engine/rocksdb/nonblocking_files.h"
 #include "kv/engine/rocksdb/rocks_engine.h"
 
@@ -46,7 +47,9 @@ class PinnedMoment {
  public:
   PinnedMoment(std::shared_ptr<RocksDatabase> database, bool pinned)
       : database_(std::move(database)),
-        snapshot_(pinned ? database_->db().GetSnapshot() : nullptr) {}
+        snapshot_(pinned ? database_->db().GetSnapshot() : nullptr) {
+    DECREE_CHECK(snapshot_ == nullptr || snapshot_->GetSequenceNumber() > 0);  // rocks_sequence.h
+  }
   ~PinnedMoment() {
     if (snapshot_ != nullptr) database_->db().ReleaseSnapshot(snapshot_);
   }
@@ -177,7 +180,10 @@ void TryGetRocksRows(const RocksDatabase& database, std::span<const std::string_
     const NonBlockingScope scope(true);
     database.db().MultiGet(options, database.db().DefaultColumnFamily(), count, slices.data(),
                            values.data(), statuses.data());
-    for (std::size_t i = 0; i < count && !scope.refused(); ++i) {
+    // Before RocksDB 9.2, one key's failure can leave another with a blob's index for a value.
+    const auto is_answer = [](const rocksdb::Status& one) { return one.ok() || one.IsNotFound(); };
+    if (scope.refused() || !std::ranges::all_of(statuses, is_answer)) continue;
+    for (std::size_t i = 0; i < count; ++i) {
       if (statuses[i].ok()) visit(first + i, values[i].ToStringView());
       if (statuses[i].IsNotFound()) visit(first + i, std::nullopt);
     }

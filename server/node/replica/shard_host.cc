@@ -7,6 +7,7 @@
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
+#include "kv/engine/failed_read.h"
 #include "kv/state/kv_rows.h"
 #include "server/node/replica/context/shard_options.h"
 #include "server/node/replica/storage/sole_voter.h"
@@ -82,7 +83,7 @@ Result<ShardHost::Stored> ShardHost::Load(store::Disk& disk, ReplicaKey key,
   if (!rows) return rows.error();
   auto buffer = std::make_unique<store::PendingRows>(*std::move(rows), 0);  // Open sets the limit
   auto machine = factory(*buffer, genesis);
-  if (!machine) return machine.error();
+  if (!machine) return store::AsFailedRead(machine.error());
   Result<consensus::Recovered> log = disk.log().Recover(key);
   if (!log) return log.error();
   return Stored{std::move(buffer), *std::move(machine), *std::move(log)};

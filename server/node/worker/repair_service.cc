@@ -17,18 +17,17 @@ void RepairService::OnDamage(store::Disk& disk, ReplicaKey key, const Error& err
   const Instant now = worker_.executor().Now();
   std::erase_if(recent_,
                 [now](const auto& end) { return now - end.second > kRepairRememberedFor; });
-  if (recent_.count(key) >= kMaxRecentRepairs) {
-    return listener_.OnReplicaFailed(
-        disk, key,
-        {error.code(), "a replica was damaged again after each repair: " + error.detail()});
-  }
   Log(LogLevel::kError, key,
-      "is damaged, and needs a snapshot of another one: " + error.ToString());
+      (error == Errc::kIo ? "has failed a read, and its files will be read again: "
+                          : "is damaged, and needs a snapshot of another one: ") +
+          error.ToString());
   const Task on_whole = [this, key] {
     Log(LogLevel::kInfo, key, "is readable again, and its checksums are correct");
     Cancel(key);
   };
-  repairs_.try_emplace(key, worker_, listener_, disk, key, error, on_whole).first->second.Resume();
+  const bool retires_disk = recent_.count(key) >= kMaxRecentRepairs;
+  repairs_.try_emplace(key, worker_, listener_, disk, key, error, retires_disk, on_whole)
+      .first->second.Resume();
 }
 
 void RepairService::OnOpening(ReplicaKey key) {

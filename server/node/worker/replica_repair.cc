@@ -21,13 +21,15 @@ constexpr unsigned kFetchesWhileClosed = 3;
 }  // namespace
 
 ReplicaRepair::ReplicaRepair(Worker& worker, WorkerListener& listener, store::Disk& disk,
-                             ReplicaKey key, Error damage, Task on_whole)
+                             ReplicaKey key, Error damage, bool retires_disk, Task on_whole)
     : worker_(worker),
       listener_(listener),
       disk_(disk),
       key_(key),
       damage_(std::move(damage)),
-      on_whole_(std::move(on_whole)) {}
+      retires_disk_(retires_disk),
+      on_whole_(std::move(on_whole)),
+      confirmed_(damage_ != Errc::kIo) {}
 
 void ReplicaRepair::Suspend() {
   scope_.Cancel();
@@ -90,8 +92,16 @@ void ReplicaRepair::OnPolled() {
   DECREE_CHECK(poll_.awaited > 0);
   if (--poll_.awaited > 0) return;
   if (!poll_.has_quorum()) stuck_on_ = Errc::kOk;
-  if (const auto host = worker_.Find(key_)) {
-    if (!host->damage().damaged()) return Task(on_whole_)();
+  const auto host = worker_.Find(key_);
+  if (host && !host->damage().damaged()) return Task(on_whole_)();
+  if (!confirmed_ && polls_ == 1) return Resume();  // a moment later, the error may have passed
+  if (!ConfirmDamage(host.get())) return host ? Resume() : listener_.OnRepairPostponed(key_);
+  if (retires_disk_) {
+    return listener_.OnReplicaFailed(
+        disk_, key_,
+        {damage_.code(), "a replica was damaged again after each repair: " + damage_.detail()});
+  }
+  if (host) {
     applied_ = std::max(applied_, host->facts().applied);
     if (polls_ == 1) return Resume();
     if (!MayClose(*host)) {
@@ -102,6 +112,15 @@ void ReplicaRepair::OnPolled() {
   if (poll_.good.empty()) return listener_.OnRepairPostponed(key_);
   worker_.CloseHost(key_);
   ReadLog(poll_.good.at(failed_fetches_ % poll_.good.size()));
+}
+
+// A replica that the error has stopped is opened again, which repeats the read.
+bool ReplicaRepair::ConfirmDamage(ShardHost* host) {
+  if (confirmed_) return true;
+  confirmed_ =
+      host != nullptr ? host->damage().confirmed() : std::exchange(reopened_to_confirm_, true);
+  if (!confirmed_ && host != nullptr) host->damage().Verify();
+  return confirmed_;
 }
 
 bool ReplicaRepair::MayClose(const ShardHost& host) {

@@ -3,6 +3,7 @@
 //
 //   poll the members -> close the host -> read the log -> fetch -> reopen over the new rows
 //
+// A failed read (kIo) may pass, so the repair first waits until reading the files fails again.
 // The old rows go only when the new ones are verified, in one atomic step, so the repair needs no
 // durable state. While no member is good, the host stays open or is opened again. Runs on the
 // shard's worker.
@@ -23,9 +24,10 @@ class Worker;
 
 class ReplicaRepair {
  public:
+  // With `retires_disk`, confirmed damage fails the disk instead.
   // `on_whole` is called if the files turn out not to be damaged. It may destroy the repair.
   ReplicaRepair(Worker& worker, WorkerListener& listener, store::Disk& disk, ReplicaKey key,
-                Error damage, Task on_whole);
+                Error damage, bool retires_disk, Task on_whole);
 
   // Call it before the replica is opened. Its log could then outrun a snapshot that is on its way.
   void Suspend();
@@ -52,6 +54,7 @@ class ReplicaRepair {
   void PollMembers();
   void OnStatus(const ReplicaPlace& place, const RpcResponse& response);
   void OnPolled();
+  bool ConfirmDamage(ShardHost* host);
   bool MayClose(const ShardHost& host);
   void OnFailure(const Error& error);
   void ReadLog(const consensus::Member& source);
@@ -63,10 +66,13 @@ class ReplicaRepair {
   store::Disk& disk_;
   const ReplicaKey key_;
   const Error damage_;
+  const bool retires_disk_;
   const Task on_whole_;
 
   Scope scope_;
   Poll poll_;
+  bool confirmed_;
+  bool reopened_to_confirm_ = false;
   unsigned polls_ = 0;
   unsigned failed_fetches_ = 0;
   Errc logged_failure_ = Errc::kOk;

@@ -6,6 +6,7 @@
 
 #include "kv/api/relay.h"
 #include "kv/base/bug.h"
+#include "kv/engine/failed_read.h"
 #include "server/node/common/timed_reply.h"
 #include "server/node/worker/node_shared.h"
 #include "server/node/worker/placement_machine.h"
@@ -31,6 +32,15 @@ MachineFactory FactoryOf(ShardId shard, const NodeConfig& config) {
     if (verify) (*machine)->VerifyHeads();
     return std::unique_ptr<store::StateMachine>(std::move(*machine));
   };
+}
+
+bool MayBeDamage(const Error& error) {
+  return error == Errc::kCorruption || error == store::kFailedRead;
+}
+
+// With the code that a read would have reported.
+Error AsDamage(const Error& error) {
+  return error == store::kFailedRead ? Error(Errc::kIo, error.detail()) : error;
 }
 
 }  // namespace
@@ -139,8 +149,9 @@ Status Worker::OnRowsOpened(store::Disk& disk, ReplicaKey key,
   repairs_.OnOpened(key, opened && from_snapshot);
   // A node without peers has the only copy. Its start must fail if that is incomplete.
   const bool may_stay_closed = node_->has_peers || repairs_.Find(key) != nullptr;
-  if (opened || opened.error() != Errc::kCorruption || !may_stay_closed) return opened;
-  repairs_.OnDamage(disk, key, opened.error());
+  if (opened || !MayBeDamage(opened.error())) return opened;
+  if (!may_stay_closed) return AsDamage(opened.error());
+  repairs_.OnDamage(disk, key, AsDamage(opened.error()));
   return {};
 }
 
@@ -316,11 +327,11 @@ void Worker::HostDamaged(ShardHost& host, const Error& error) {
 // If it is the log that is damaged, the repair finds that and fails the disk.
 void Worker::HostFailed(ShardHost& host, const Error& error) {
   driver_.NoteChanged(host);
-  if (error != Errc::kCorruption) return listener_->OnReplicaFailed(host.disk(), host.key(), error);
+  if (!MayBeDamage(error)) return listener_->OnReplicaFailed(host.disk(), host.key(), error);
   executor().Post(scope_.Guard([this, key = host.key()] {
     if (!Find(key)) CloseHost(key);
   }));
-  HostDamaged(host, error);
+  HostDamaged(host, AsDamage(error));
 }
 
 }  // namespace decree::node

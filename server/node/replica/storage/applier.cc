@@ -7,6 +7,7 @@
 #include "kv/api/payload.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
+#include "kv/engine/failed_read.h"
 #include "kv/state/earliest_expiry.h"
 #include "kv/state/kv_reads.h"
 #include "kv/state/kv_rows.h"
@@ -208,7 +209,7 @@ void Applier::SearchExpiry() {
   if (!from) return;
   SOMETIMES(expiry_searched_in_background);
   auto done = context_.OnWorker([this](const Result<WallMs>& found) {
-    if (!found && !store::WouldBlock(found)) return loop_.Fail(found.error());
+    if (!found && !store::WouldBlock(found)) return loop_.Fail(store::AsFailedRead(found.error()));
     kv_->EndExpirySearch(found);
     loop_.WakeAt(context_.Now());  // to schedule the expiry anew
   });

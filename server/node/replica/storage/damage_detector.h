@@ -16,7 +16,9 @@ class DamageDetector {
                  std::function<void(const Error&)> on_damage)
       : context_(context), engine_(engine) {
     const auto post = context.OnWorker([this, report = std::move(on_damage)](const Error& error) {
-      if (!std::exchange(damaged_, true)) report(error);
+      if (std::exchange(damaged_, true)) return;
+      if (next_verify_ != kNever) next_verify_ = {};  // the last check is older than this error
+      report(error);
     });
     engine.SetDamageListener([post](const Error& error) {
       auto once = post;
@@ -25,6 +27,7 @@ class DamageDetector {
   }
 
   bool damaged() const { return damaged_; }
+  bool confirmed() const { return confirmed_; }  // the last Verify found a file unreadable or wrong
   void MarkDamaged() { damaged_ = true; }
 
   // Reads all files, unless it has done so recently. If they are whole, an earlier error was
@@ -37,6 +40,7 @@ class DamageDetector {
       constexpr int kRestPerWork = 50;
       next_verify_ = context_.Now() + 2s + kRestPerWork * (context_.Now() - began);
       if (whole) damaged_ = false;
+      confirmed_ = !whole && (whole.error() == Errc::kIo || whole.error() == Errc::kCorruption);
     }));
   }
 
@@ -44,6 +48,7 @@ class DamageDetector {
   const ReplicaContext& context_;
   store::Engine& engine_;
   bool damaged_ = false;
+  bool confirmed_ = false;
   Instant next_verify_;
 };
 

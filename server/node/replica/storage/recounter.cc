@@ -4,6 +4,7 @@
 
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
+#include "kv/engine/failed_read.h"
 
 namespace decree::node {
 namespace {
@@ -51,7 +52,7 @@ void Recounter::CountMore(store::OwnCount count) {
 // The count goes on after a loss of leadership, which any cutover causes for a moment.
 void Recounter::OnCounted(const Result<store::OwnCount>& count) {
   DECREE_CHECK(running_ && !counted_);
-  if (!count && !store::WouldBlock(count)) return loop_.Fail(count.error());
+  if (!count && !store::WouldBlock(count)) return loop_.Fail(store::AsFailedRead(count.error()));
   const bool usable = count && !IsOutdated();
   if (usable && count->next) return CountMore(*count);
   ReleaseView();

@@ -1,0 +1,154 @@
+// RocksDB's handling of retryable errors has bugs of its own (docs/internals/rocksdb.md).
+#include <gtest/gtest.h>
+#include <rocksdb/db.h>
+#include <rocksdb/file_system.h>
+
+#include <array>
+#include <atomic>
+#include <cerrno>
+#include <memory>
+#include <string>
+#include <system_error>
+#include <thread>
+
+#include "kv/engine/rocksdb/rocks_engine.h"
+#include "kv/engine/rocksdb/rocks_files.h"
+#include "kv/engine/rocksdb/rocks_snapshot.h"
+#include "kv/engine/rocksdb/rocks_view.h"
+#include "tests/store/temp_dir.h"
+
+namespace decree::store {
+namespace {
+
+class FilesWithoutDescriptors : public rocksdb::FileSystemWrapper {
+ public:
+  FilesWithoutDescriptors() : FileSystemWrapper(rocksdb::FileSystem::Default()) {}
+  const char* Name() const override { return "FilesWithoutDescriptors"; }
+  rocksdb::IOStatus NewRandomAccessFile(const std::string& path,
+                                        const rocksdb::FileOptions& options,
+                                        std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
+                                        rocksdb::IODebugContext* debug) override {
+    return refuses_reads ? Refuse(path) : target()->NewRandomAccessFile(path, options, file, debug);
+  }
+  rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
+                                    std::unique_ptr<rocksdb::FSWritableFile>* file,
+                                    rocksdb::IODebugContext* debug) override {
+    return refuses_writes ? Refuse(path) : target()->NewWritableFile(path, options, file, debug);
+  }
+  void AwaitRefusals(int count) const {
+    for (int seen = refusals_; seen < count; seen = refusals_) refusals_.wait(seen);
+  }
+
+  std::atomic<bool> refuses_reads{false};
+  std::atomic<bool> refuses_writes{false};
+
+ private:
+  rocksdb::IOStatus Refuse(const std::string& path) {
+    ++refusals_;
+    refusals_.notify_all();
+    return rocksdb::IOStatus::IOError(path, std::generic_category().message(EMFILE));
+  }
+
+  std::atomic<int> refusals_{0};
+};
+
+class RocksRecoveryTest : public testing::Test {
+ protected:
+  void SetUp() override {
+    RocksSharedOptions options;
+    options.env = rocksdb::NewCompositeEnv(std::make_shared<RocksFiles>(files));
+    shared = std::make_shared<RocksShared>(options);
+    shared->AllowBlobFiles();
+    Reopen();
+  }
+  void Reopen() {
+    database.reset();
+    auto opened = OpenRocksDatabase(path, true, shared);
+    ASSERT_TRUE(opened) << opened.error();
+    database = *opened;
+  }
+  void Put(const std::string& key, const std::string& value) {
+    ASSERT_TRUE(database->Write(ChangesOf({{key, value}})));
+  }
+  // One for each key, and more than RocksDB opens at its start.
+  void MakeTables() {
+    database.reset();
+    rocksdb::Options options = shared->RowOptions();
+    options.disable_auto_compactions = true;
+    std::unique_ptr<rocksdb::DB> db;
+    ASSERT_TRUE(OpenRocks(options, path, RocksAccess::kReadWrite, &db).ok());
+    for (int i = 10; i < 50; ++i) {
+      ASSERT_TRUE(db->Put({}, "k" + std::to_string(i), "v").ok());
+      ASSERT_TRUE(db->Flush({}).ok());
+    }
+    ASSERT_TRUE(db->Put({}, "blob", std::string(kMinBlobBytes, 'x')).ok());
+    ASSERT_TRUE(db->Flush({}).ok());
+    db.reset();
+    ASSERT_TRUE(OpenRocks(options, path, RocksAccess::kReadWrite, &db).ok());
+    database = std::make_shared<RocksDatabase>(path, std::move(db), RocksAccess::kReadWrite, shared,
+                                               std::make_shared<RowsUse>(),
+                                               std::make_shared<CurrentFilter>());
+  }
+
+  TempDir dir;
+  const std::string path = dir.Sub("rows");
+  std::shared_ptr<FilesWithoutDescriptors> files = std::make_shared<FilesWithoutDescriptors>();
+  std::shared_ptr<RocksShared> shared;
+  std::shared_ptr<RocksDatabase> database;
+};
+
+TEST_F(RocksRecoveryTest, TheLiveManifestOutlastsFailedChanges) {
+  MakeTables();
+  files->refuses_reads = true;
+  ASSERT_TRUE(database->db().SetOptions({{"disable_auto_compactions", "false"}}).ok());
+  files->AwaitRefusals(1);
+  files->refuses_writes = true;
+  files->AwaitRefusals(4);
+  database.reset();
+  files->refuses_reads = files->refuses_writes = false;
+  ASSERT_NO_FATAL_FAILURE(Reopen());
+  EXPECT_EQ(GetRocksRow(*database, "k10", ReadMode::kBlocking).value(), "v");
+}
+
+TEST_F(RocksRecoveryTest, ADatabaseClosesWhileARefusedFlushIsRetried) {
+  Put("row", "value");
+  files->refuses_writes = true;
+  EXPECT_EQ(database->Flush().error(), Errc::kBusy);
+  EXPECT_EQ(database->LiftIfIdle().error(), Errc::kBusy);
+  files->AwaitRefusals(2);
+  for (std::uint64_t flushes = 1; flushes > 0; std::this_thread::yield()) {
+    database->db().GetIntProperty(rocksdb::DB::Properties::kNumRunningFlushes, &flushes);
+  }
+  database.reset();  // the retry pauses now
+  files->refuses_writes = false;
+  Reopen();
+}
+
+TEST_F(RocksRecoveryTest, OneFailedKeyGivesNoOtherKeyAWrongValue) {
+  MakeTables();
+  ASSERT_TRUE(GetRocksRow(*database, "blob", ReadMode::kBlocking));
+  files->refuses_reads = true;
+  const std::array<std::string_view, 2> keys = {"blob", "k10"};
+  int wrong = 0;
+  TryGetRocksRows(*database, keys, [&](std::size_t index, std::optional<std::string_view> value) {
+    wrong += value != (index == 0 ? std::string(kMinBlobBytes, 'x') : "v") ? 1 : 0;
+  });
+  files->AwaitRefusals(1);
+  EXPECT_EQ(wrong, 0);
+}
+
+TEST_F(RocksRecoveryTest, FilesThatCannotBeOpenedAreNotDamaged) {
+  Put("row", "value");
+  ASSERT_TRUE(database->Flush());
+  int reports = 0;
+  database->use()->SetDamageListener([&reports](const Error&) { ++reports; });
+  files->refuses_reads = true;
+  EXPECT_EQ(database->Verify().error(), Errc::kBusy);
+  EXPECT_EQ(CheckRocksFiles(path, *shared, {}).error(), Errc::kBusy);
+  files->refuses_reads = false;
+  EXPECT_TRUE(database->Verify());
+  EXPECT_EQ(reports, 0);
+}
+
+}  // namespace
+}  // namespace decree::store
