@@ -35,9 +35,10 @@ def _start_worker(cancelled):
 
 
 def replay_command(options, seed):
-    without = [word for feature in options.without for word in ("--without", feature)]
+    features = [*(f"--with={feature}" for feature in options.required),
+                *(f"--without={feature}" for feature in options.without)]
     return shlex.join([sys.argv[0], "--build", options.build, "--seed", str(seed), "--lives", "1",
-                       *without, "--keep"])
+                       *features, "--keep"])
 
 
 def failure_report(life, error, options):
@@ -54,7 +55,7 @@ def failure_report(life, error, options):
 def run_life(options, seed):
     began, finished, failure = time.monotonic(), False, None
     life = Life(options.build, tempfile.mkdtemp(prefix=f"decree-stress-{seed}-"),
-                make_plan(seed, options.without))
+                make_plan(seed, options.required, options.without))
     try:
         finished = life.run(_cancelled.is_set)
     except Exception as error:
@@ -98,8 +99,10 @@ def parse_options():
                         help="seed of the first life (default: random)")
     parser.add_argument("--lives", type=int, help="stop after this many lives")
     parser.add_argument("--jobs", type=int, default=2, help="lives at a time (default: 2)")
+    parser.add_argument("--with", action="append", default=[], choices=FEATURES, dest="required",
+                        metavar="FEATURE", help=f"always enable one of: {', '.join(FEATURES)}")
     parser.add_argument("--without", action="append", default=[], choices=FEATURES,
-                        metavar="FEATURE", help=f"never enable one of: {', '.join(FEATURES)}")
+                        metavar="FEATURE", help="never enable this feature")
     parser.add_argument("--keep", action="store_true", help="keep the files of a failed life")
     parser.add_argument("--keep-going", action="store_true", help="go on after a failure")
     parser.add_argument("--verbose", action="store_true", help="print the steps of every life")

@@ -12,14 +12,14 @@ _UNLIMITED = 1 << 62
 def _draw_moment(rng):
     return {"node": rng.choice((None, rng.randrange(12), rng.randrange(12))),
             "delay_s": rng.choice((0, 0, round(rng.uniform(0, 0.4), 2))),
-            "seconds": rng.choice((0.1, 0.5, 1.5))}
+            "seconds": rng.choice((0.2, 1, 1, 2))}
 
 
 def draw_shortage(planner):
     rng = planner.rng
     call = rng.choice(("open", "open", "read", "read", "stat"))
     return {"call": call, "error": errno.errorcode[rng.choice(SHORTAGES[call])],
-            "suffix": rng.choice(("", "", ".sst", ".blob")),
+            "suffix": rng.choice(("", "", "", ".sst", ".sst", ".blob")),
             "times": rng.choice((1, 3, None, None)), **_draw_moment(rng)}
 
 

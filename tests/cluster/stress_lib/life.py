@@ -8,7 +8,7 @@ from concurrent import futures
 from stress_lib import checks, operations
 from stress_lib.model import History, Interval, Model
 from stress_lib.readers import Readers
-from stress_lib.steps import STEPS, Kind
+from stress_lib.steps import EXCLUSIVE_KINDS, STEPS
 from stress_lib.store import Store
 from stress_lib.writes import TTLS_S
 
@@ -110,7 +110,7 @@ class Life:
 
     def _run_step(self, planned):
         step = STEPS[planned.name]
-        if step.kind in (Kind.MEMBERSHIP, Kind.DISTURBANCE):
+        if step.kind in EXCLUSIVE_KINDS:
             self._end_disturbance()
         overlapped = self._disturbance
         self.note(" ".join([planned.name, *(f"{name}={value!r}"

@@ -4,7 +4,7 @@ import random
 
 from stress_lib import data
 from stress_lib.faults import REFUSED_LINKS
-from stress_lib.steps import FEATURES, STEPS, Kind
+from stress_lib.steps import EXCLUSIVE_KINDS, FEATURES, STEPS, Kind
 from stress_lib.store import Shape
 
 Plan = collections.namedtuple("Plan", "seed features shape steps")
@@ -83,20 +83,21 @@ class Planner:
         return {"keys": self.keys_to_write(count, families), "sizes": sizes}
 
 
-def _draw_features(rng, without):
+def _draw_features(rng, required, without):
     """Swarm testing: a life with few features repeats them, and no other one hides their bugs."""
     share = rng.choice((0.15, 0.3, 0.3, 0.6))
     chosen = {feature for feature in FEATURES
               if rng.random() < (0.8 if feature in _COMMON_FEATURES else share)}
+    chosen.update(required)
     if not chosen & {"imports", "sorted_batches", "puts"}:
         chosen.add(rng.choice(("imports", "imports", "sorted_batches")))
     return tuple(feature for feature in FEATURES if feature in chosen - set(without))
 
 
-def make_plan(seed, without=()):
+def make_plan(seed, required=(), without=()):
     """A life has rounds. Each writes, and then works on that state before the next changes it."""
     rng = random.Random(seed)
-    planner = Planner(rng, _draw_features(rng, without))
+    planner = Planner(rng, _draw_features(rng, required, without))
     shape, steps = planner.new_shape(), []
 
     def add(*wanted, chance=1):
@@ -105,8 +106,15 @@ def make_plan(seed, without=()):
                  if step.feature in (None, *planner.features) and {name, step.kind} & set(wanted)]
         if names and rng.random() < chance:
             name = rng.choices(names, [STEPS[name].weight for name in names])[0]
+            if STEPS[name].kind in EXCLUSIVE_KINDS:
+                complete_disturbance()
             if (arguments := STEPS[name].draw(planner)) is not None:
                 steps.append(PlannedStep(name, rng.getrandbits(32), arguments))
+
+    def complete_disturbance():
+        """A disturbance with a delay needs a step that it can overlap."""
+        if steps and steps[-1].arguments.get("delay_s") is not None:
+            add(Kind.LOAD, "verify", "compact", "backup", "split")
 
     can_load = any(step.kind == Kind.LOAD and step.feature in planner.features
                    for step in STEPS.values())
@@ -125,6 +133,5 @@ def make_plan(seed, without=()):
     # The last check also covers what a compaction makes of the final state, beside a snapshot.
     add("snapshot", chance=0.7)
     add("compact")
-    if steps and STEPS[steps[-1].name].kind == Kind.DISTURBANCE:
-        add("verify")
+    complete_disturbance()
     return Plan(seed, planner.features, shape, steps)

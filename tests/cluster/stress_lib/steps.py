@@ -17,8 +17,11 @@ class Kind(enum.Enum):
     LOAD = enum.auto()  # writes enough to fill a new store
     WRITE = enum.auto()
     OPERATION = enum.auto()  # changes no key
-    MEMBERSHIP = enum.auto()  # starts or removes nodes, so no disturbance overlaps it
+    MEMBERSHIP = enum.auto()  # starts or removes nodes
     DISTURBANCE = enum.auto()  # may overlap the next step
+
+
+EXCLUSIVE_KINDS = (Kind.MEMBERSHIP, Kind.DISTURBANCE)  # these wait for a disturbance to end
 
 
 def _no_arguments(_planner):
