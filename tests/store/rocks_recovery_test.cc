@@ -70,24 +70,29 @@ class RocksRecoveryTest : public testing::Test {
   void Put(const std::string& key, const std::string& value) {
     ASSERT_TRUE(database->Write(ChangesOf({{key, value}})));
   }
-  // One for each key, and more than RocksDB opens at its start.
-  void MakeTables() {
+  void ReopenWith(const rocksdb::Options& options) {
     database.reset();
-    rocksdb::Options options = shared->RowOptions();
-    options.disable_auto_compactions = true;
     std::unique_ptr<rocksdb::DB> db;
-    ASSERT_TRUE(OpenRocks(options, path, RocksAccess::kReadWrite, &db).ok());
-    for (int i = 10; i < 50; ++i) {
-      ASSERT_TRUE(db->Put({}, "k" + std::to_string(i), "v").ok());
-      ASSERT_TRUE(db->Flush({}).ok());
-    }
-    ASSERT_TRUE(db->Put({}, "blob", std::string(kMinBlobBytes, 'x')).ok());
-    ASSERT_TRUE(db->Flush({}).ok());
-    db.reset();
     ASSERT_TRUE(OpenRocks(options, path, RocksAccess::kReadWrite, &db).ok());
     database = std::make_shared<RocksDatabase>(path, std::move(db), RocksAccess::kReadWrite, shared,
                                                std::make_shared<RowsUse>(),
                                                std::make_shared<CurrentFilter>());
+  }
+  // One for each key, and more than RocksDB opens at its start.
+  void MakeTables() {
+    rocksdb::Options options = shared->RowOptions();
+    options.disable_auto_compactions = true;
+    ReopenWith(options);
+    for (int i = 10; i <= 50; ++i) {
+      i < 50 ? Put("k" + std::to_string(i), "v") : Put("blob", std::string(kMinBlobBytes, 'x'));
+      ASSERT_TRUE(database->db().Flush({}).ok());
+    }
+    ReopenWith(options);
+  }
+  std::uint64_t Count(const std::string& property) const {
+    std::uint64_t count = 0;
+    EXPECT_TRUE(database->db().GetIntProperty(property, &count));
+    return count;
   }
 
   TempDir dir;
@@ -103,7 +108,8 @@ TEST_F(RocksRecoveryTest, TheLiveManifestOutlastsFailedChanges) {
   ASSERT_TRUE(database->db().SetOptions({{"disable_auto_compactions", "false"}}).ok());
   files->AwaitRefusals(1);
   files->refuses_writes = true;
-  files->AwaitRefusals(4);
+  for (int refusals = 2; Count(rocksdb::DB::Properties::kBackgroundErrors) < 3; ++refusals)
+    files->AwaitRefusals(refusals);
   database.reset();
   files->refuses_reads = files->refuses_writes = false;
   ASSERT_NO_FATAL_FAILURE(Reopen());
@@ -111,14 +117,15 @@ TEST_F(RocksRecoveryTest, TheLiveManifestOutlastsFailedChanges) {
 }
 
 TEST_F(RocksRecoveryTest, ADatabaseClosesWhileARefusedFlushIsRetried) {
+  rocksdb::Options options = shared->RowOptions();
+  options.bgerror_resume_retry_interval = 2'000'000;  // longer than a failed flush keeps its thread
+  ReopenWith(options);
   Put("row", "value");
   files->refuses_writes = true;
   EXPECT_EQ(database->Flush().error(), Errc::kBusy);
   EXPECT_EQ(database->LiftIfIdle().error(), Errc::kBusy);
   files->AwaitRefusals(2);
-  for (std::uint64_t flushes = 1; flushes > 0; std::this_thread::yield()) {
-    database->db().GetIntProperty(rocksdb::DB::Properties::kNumRunningFlushes, &flushes);
-  }
+  while (Count(rocksdb::DB::Properties::kNumRunningFlushes) > 0) std::this_thread::yield();
   database.reset();  // the retry pauses now
   files->refuses_writes = false;
   Reopen();
