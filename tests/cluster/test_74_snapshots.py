@@ -11,7 +11,7 @@ from credentials import bearer, with_tokens
 from harness import expect, wait_until
 from load import Threads
 from range_checks import check_of, expect_status
-from splits import run, split
+from splits import RECORDS, fill, run, split
 
 
 def take(node, query=""):
@@ -106,6 +106,22 @@ def test_audits_are_right_during_a_join_a_drain_and_a_split(cluster):
         audit(oldest)
     expect(not bank.complaints, bank.complaints)
     expect(rows(second, oldest) == before, "the snapshot has changed")
+
+
+def test_it_keeps_its_instant_across_a_restore(cluster):
+    source = cluster.first(2)
+    fill(cluster)
+    take_backup(cluster, cluster.path("backup"))
+    source.kill()
+    node = cluster.first(2)
+    before = take(node, "ttl=1h")
+    run(cluster, "restore", cluster.path("backup"))
+    after = take(node, "ttl=1h")
+    results(node, puts("new", list(RECORDS)[:10]))
+    run(cluster, "compact")
+    expect(rows(node, before) == [], "the snapshot shows restored keys")
+    expect(rows(node, after) == list(RECORDS.items()), "the snapshot has changed")
+    cluster.expect_equal_replicas()
 
 
 def test_an_id_grants_no_rights(cluster):
