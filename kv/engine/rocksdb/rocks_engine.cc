@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "kv/base/bug.h"
 #include "kv/base/mark.h"
 #include "kv/base/process_exit.h"
 #include "kv/engine/failed_read.h"
@@ -214,26 +215,28 @@ Status RocksDatabase::WriteTombstone(std::string_view key) {
 // Stored rows get the new number at once, and not with the next write, which may never come. If
 // that flush is refused, the number in memory protects them, and the next opening tries again.
 Status RocksDatabase::LeaveSequenceZero() {
-  if (!IsAtSequenceZero(*db_)) return {};
+  if (!IsAtSequenceZero(*db_) || DECREE_BUG(SEQUENCE_STAYS_ZERO)) return {};
   Status raised = WriteTombstone(kUnusedRowKey);
   if (!raised || CountDataFiles() == 0 || disk_full()) return raised;
-  SOMETIMES(rows_at_sequence_zero_opened);
   raised = Flush();
   return !raised && raised.error() == Errc::kBusy ? Status() : raised;
+}
+
+// An ingested file goes to the last level above the keys in its range, so a tombstone for its last
+// key is enough. That must not delete a row, because it is durable before the file is.
+Status RocksDatabase::HoldFirstFileInLevel0(std::string_view last_key) {
+  if (CountDataFiles() > 0 || DECREE_BUG(SEQUENCE_STAYS_ZERO)) return {};
+  std::string value;
+  return db_->Get({}, Slice(last_key), &value).IsNotFound() ? WriteTombstone(last_key) : Status();
 }
 
 Status RocksDatabase::Ingest(const RowTable& table, const std::string& staging) {
   const std::vector<RowChange> rows = table.Changes();
   // RocksDB 7.8 does not keep a filter's pass apart from an ingestion. A flush can wait for space.
   if (filter_->Get() || disk_full() || !CanIngest(rows)) return Write(rows);
-  // An ingested file goes to the last level above the keys in its range. This one holds the first
-  // file in level 0. It must not delete a row, because it is durable before that file is.
-  std::string unused;
-  if (CountDataFiles() == 0 && db_->Get({}, Slice(rows.back().key), &unused).IsNotFound()) {
-    if (Status written = WriteTombstone(rows.back().key); !written) return written;
-  }
+  if (Status held = HoldFirstFileInLevel0(rows.back().key); !held) return held;
   // The files are durable at once, so all earlier rows must be, and so must the sequence number.
-  DECREE_CHECK(!IsAtSequenceZero(*db_));
+  DECREE_CHECK(!IsAtSequenceZero(*db_) || DECREE_BUG(SEQUENCE_STAYS_ZERO));
   Status status = unflushed_bytes() > 0 ? Flush() : Status();
   if (status) {
     // A lift may wait for the compactions of other replicas, and this thread serves all flushes.

@@ -80,6 +80,7 @@ class RocksDatabase {
  private:
   Status CheckNoFlushIsRetried() const;
   Status WriteTombstone(std::string_view key);
+  Status HoldFirstFileInLevel0(std::string_view last_key);
   int Level0TriggerFor(bool checkpoint);  // of the flush that is about to run
   Status Rewrite(std::size_t blob_files);  // all tables, and so many of the oldest blob files
   Status Lift();
