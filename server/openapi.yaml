@@ -676,7 +676,7 @@ paths:
     post:
       tags: [cluster]
       operationId: checkShard
-      summary: Compare the digests of all replicas at one slot
+      summary: Compare the digests of all replicas at one slot, and each one's rows with its key count
       parameters: [{$ref: '#/components/parameters/idempotencyKey'}]
       responses:
         '200': {description: The digest of each replica, content: {application/json: {schema: {$ref: '#/components/schemas/Check'}}}}
@@ -1266,7 +1266,7 @@ components:
         shards_under_replicated: {type: integer}
         shards_leaderless: {type: integer}
         shards_missing_copies: {type: integer, description: 'Shards with too few live replicas, counting both voters and learners'}
-        shards_diverged: {type: integer, description: 'Shards whose replicas differed at their last comparison. They are not healthy. Absent in release 0.1.0'}
+        shards_diverged: {type: integer, description: 'Shards whose replicas differed at their last comparison, or disagreed with their key count. They are not healthy. Absent in release 0.1.0'}
         shards_zone_majority: {type: integer, description: 'Shards, counting the placement group, in which one zone holds most voters although another placement would avoid that. Absent before release 0.3.0'}
         repairs_pending:
           type: array
@@ -1515,7 +1515,14 @@ components:
       properties:
         shard: {$ref: '#/components/schemas/ShardId'}
         slot: {type: integer}
-        equal: {type: boolean}
+        equal: {type: boolean, description: 'The digests are equal. Equal replicas can still have a `key_count_mismatch`'}
+        key_count_mismatch:
+          type: [object, 'null']
+          description: Set if the rows of a replica disagree with its own key count. Absent before release 0.7.0.
+          required: [detail, advice]
+          properties:
+            detail: {type: string, description: The nodes and their numbers}
+            advice: {type: string, description: How to recover}
         replicas:
           type: array
           items:
@@ -1527,6 +1534,8 @@ components:
               digest: {type: [string, 'null']}
               problem: {type: [string, 'null'], description: Why the replica was not queried}
               reading: {type: boolean, description: The replica is making progress with its digest. Repeat the request at once to keep waiting for the same slot. Absent before release 0.4.0.}
+              keys: {type: [integer, 'null'], description: 'The key count that the replica keeps. Null without a readable digest, in the placement group, on a node before release 0.7.0, and from format level 4 while the shard is `sweeping`. Absent before release 0.7.0.'}
+              rows: {type: [integer, 'null'], description: 'The keys that it stores, including expired ones that are not yet purged. Null or absent as `keys` is.'}
     Compaction:
       type: object
       required: [id, state, shards, replicas_total, replicas_done, replicas_skipped, replicas_failed, bytes_before, bytes_after, problems]

@@ -158,6 +158,8 @@
       "a write that was applied is refused for space when its idempotency key is repeated")       \
   BUG(ROW_TAKEN_FOR_FRESH, "session", "kv/state/kv_apply.cc",                                     \
       "a row is written as if its key had none: deleted soon, the old one comes back")            \
+  BUG(PURGED_KEY_STAYS_COUNTED, "session", "kv/state/kv_apply.cc",                                \
+      "a purge removes the row of an expired key, but leaves it in the key count")                \
   BUG(PURGED_ROW_REMEMBERED, "session", "kv/state/kv_apply.cc",                                   \
       "a key that was purged when it had expired still counts as there")                          \
   BUG(STALE_PREFETCH_USED, "session", "kv/state/row_heads.cc",                                    \

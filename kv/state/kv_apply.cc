@@ -203,7 +203,7 @@ Status KvApply::PurgeExpired(std::size_t limit) {
   first_left == kNoExpiry ? key_expiry_.SetEstimate(not_due) : key_expiry_.Set(first_left);
   for (const Due& row : due) {
     SOMETIMES(expired_key_purged);
-    --facts_.keys;
+    if (!DECREE_BUG(PURGED_KEY_STAYS_COUNTED)) --facts_.keys;
     facts_.data_bytes -= row.key.size() + row.value_bytes;
     ++removals_.keys;
     removals_.bytes += row.key.size() + row.value_bytes;

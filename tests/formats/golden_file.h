@@ -26,6 +26,7 @@ inline constexpr char kThirdRelease[] = DECREE_TESTDATA "/formats/v3";
 inline constexpr char kFourthRelease[] = DECREE_TESTDATA "/formats/v4";
 inline constexpr char kFifthRelease[] = DECREE_TESTDATA "/formats/v5";
 inline constexpr char kSixthRelease[] = DECREE_TESTDATA "/formats/v6";
+inline constexpr char kSeventhRelease[] = DECREE_TESTDATA "/formats/v7";
 inline constexpr char kAdvice[] =
     "\nDisks hold these bytes, and nodes and clients of that release send them. Do not record them"
     "\nanew to make this pass: give the changed format a new version, keep a reader of the old one,"

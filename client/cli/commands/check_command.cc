@@ -1,4 +1,4 @@
-// check: are all replicas of a shard equal?
+// check: are all replicas of a shard equal, and does each have as many keys as it counts?
 #include <iostream>
 #include <map>
 #include <utility>
@@ -17,6 +17,7 @@ struct CheckCounts {
   std::size_t total = 0;
   std::size_t different = 0;
   std::size_t unchecked = 0;
+  std::size_t mismatched = 0;
 };
 
 // The placement group is not one of the cluster's shards, so it is counted apart. Plain output
@@ -27,10 +28,12 @@ void PrintVerdict(Context& context, CheckCounts shards, CheckCounts placement) {
   const std::string all = std::to_string(shards.total) + (shards.total == 1 ? " shard" : " shards");
   std::ostream& out = context.out;
   if (shards.different > 0) out << shards.different << " of " << all << " not equal\n";
+  if (shards.mismatched > 0) out << shards.mismatched << " of " << all << " failed the key count\n";
   if (shards.unchecked > 0) out << shards.unchecked << " of " << all << " could not be checked\n";
   if (placement.different > 0) out << "the placement group is not equal\n";
   if (placement.unchecked > 0) out << "the placement group could not be checked\n";
-  if (shards.different + shards.unchecked + placement.different + placement.unchecked > 0) return;
+  if (shards.different + shards.unchecked + shards.mismatched > 0) return;
+  if (placement.different + placement.unchecked > 0) return;
   if (shards.total > 0) out << all;
   if (table && placement.total > 0)
     out << (shards.total > 0 ? " and " : "") << "the placement group";
@@ -59,15 +62,34 @@ class CheckProblems {
     if (check.missing.empty() && !check.problem.empty()) {
       shards_[check.problem].push_back(check.shard);
     }
+    if (!check.mismatch.empty()) {
+      mismatches_.emplace_back(check.shard, check.mismatch);
+      advice_[check.advice].push_back(check.shard);
+    }
+    if (check.uncounted) uncounted_.push_back(check.shard);
   }
   void Print(Context& context) const {
     for (const auto& [problem, shards] : shards_) {
       context.FailWith(kExitError, CheckedShardNames(shards) + ": " + problem);
     }
+    for (const auto& [shard, mismatch] : mismatches_) {
+      context.FailWith(kExitError, CheckedShardNames({shard}) + ": " + mismatch);
+    }
+    for (const auto& [advice, shards] : advice_) {
+      context.FailWith(kExitError, CheckedShardNames(shards) + ": " + advice);
+    }
+    if (uncounted_.empty()) return;
+    context.Note(CheckedShardNames(uncounted_) +
+                 ": not every replica counted its keys. That needs release 0.7.0 on each node, "
+                 "readable files, and the end of the sweep after a split.");
   }
+  std::size_t uncounted() const { return uncounted_.size(); }
 
  private:
   std::map<std::string, std::vector<std::string>> shards_;  // by problem
+  std::vector<std::pair<std::string, std::string>> mismatches_;
+  std::map<std::string, std::vector<std::string>> advice_;  // the shards, by advice
+  std::vector<std::string> uncounted_;
 };
 
 int CheckAll(Context& context, const std::vector<std::string>& shards) {
@@ -92,6 +114,7 @@ int CheckAll(Context& context, const std::vector<std::string>& shards) {
     CheckCounts& counts = shard == "placement" ? of_placement : of_shards;
     ++counts.total;
     if (!check->equal) ++(check->different ? counts.different : counts.unchecked);
+    if (!check->mismatch.empty()) ++counts.mismatched;
     if (check->different) {
       ++bad;
     } else if (!check->equal && unchecked++ == 0) {
@@ -103,12 +126,16 @@ int CheckAll(Context& context, const std::vector<std::string>& shards) {
   progress.Finish(shards.size());
   problems.Print(context);
   if (context.json_wanted()) {
-    const json::object answer{{"shards", answers}, {"different", bad}, {"unchecked", unchecked}};
+    const json::object answer{{"shards", answers},
+                              {"different", bad},
+                              {"unchecked", unchecked},
+                              {"mismatched", of_shards.mismatched},
+                              {"uncounted", problems.uncounted()}};
     context.out << JsonText(answer) << '\n';
   } else {
     PrintVerdict(context, of_shards, of_placement);
   }
-  return bad == 0 ? exit : static_cast<int>(kExitError);
+  return bad == 0 && of_shards.mismatched == 0 ? exit : static_cast<int>(kExitError);
 }
 
 int Check(Context& context, const std::string& shard) {
@@ -130,7 +157,8 @@ void AddCheckCommand(CLI::App& app, Context& context) {
   auto* check = app.add_subcommand(
       "check",
       "Verify that the replicas of each shard hold the same data.\n"
-      "Compares their digests at the same slot. Exits with status 1 if they differ.");
+      "Compares their digests at the same slot. Exits with status 1 if they differ,\n"
+      "or if a replica's rows disagree with its own key count.");
   check->add_option("--shard", *shard, "Check only this shard: a number, or \"placement\".")
       ->type_name("SHARD")
       ->check(ShardNames());

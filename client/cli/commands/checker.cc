@@ -55,6 +55,17 @@ std::vector<std::string> WhoIsMissing(const json::value& answer) {
   return missing;
 }
 
+void ReadKeyCounts(ShardCheck& check) {
+  if (const json::value& mismatch = At(check.answer, "key_count_mismatch"); mismatch.is_object()) {
+    check.mismatch = Field(mismatch, "detail");
+    check.advice = Field(mismatch, "advice");
+  }
+  if (check.shard == "placement") return;  // it has no keys
+  for (const json::value& replica : List(check.answer, "replicas")) {
+    check.uncounted |= Field(replica, "digest") != "-" && Field(replica, "rows") == "-";
+  }
+}
+
 Result<ShardCheck> RequestShardCheck(Client& db, const std::string& shard,
                                      std::chrono::milliseconds timeout) {
   const auto reply = db.Admin("POST", "/v1/admin/shards/" + shard + ":check", {}, timeout);
@@ -68,6 +79,7 @@ Result<ShardCheck> RequestShardCheck(Client& db, const std::string& shard,
     check.problem = bad ? reply->body : Field(check.answer, "detail");
     return check;
   }
+  ReadKeyCounts(check);
   const json::value& equal = At(check.answer, "equal");
   check.different = Differ(check.answer);
   check.equal = !check.different && equal.is_bool() && equal.get_bool();

@@ -1,4 +1,4 @@
-// Compares the digests of a shard's replicas at one slot, shard by shard.
+// Compares the digests and key counts of a shard's replicas at one slot, shard by shard.
 #pragma once
 
 #include <cstdint>
@@ -18,6 +18,9 @@ struct ShardCheck {
   bool different = false;            // two of them hold different rows
   std::string problem;               // why not equal; empty if equal
   std::vector<std::string> missing;  // why each replica without a digest has none
+  std::string mismatch;              // which replicas disagree with their key count; empty: none
+  std::string advice;                // how to recover from that
+  bool uncounted = false;            // a replica gave its digest, but no key count
   json::value answer;
 };
 

@@ -8,6 +8,7 @@
 #include "server/node/admin/admin_impl.h"
 #include "server/node/admin/stop_check.h"
 #include "server/node/common/node_rpc.h"
+#include "server/node/placement/key_count_mismatch.h"
 
 namespace decree::node {
 namespace {
@@ -527,11 +528,18 @@ void Impl::CheckShard(AdminCall&& call) {
           {"replica", one.place.replica.value},
           {"digest", one.digest.empty() ? json::value(nullptr) : json::value(one.digest)},
           {"problem", one.gone.empty() ? json::value(nullptr) : json::value(one.gone)},
-          {"reading", one.IsReading(port.executor().Now())}});
+          {"reading", one.IsReading(port.executor().Now())},
+          {"keys", one.count ? json::value(one.count->keys) : json::value(nullptr)},
+          {"rows", one.count ? json::value(one.count->rows) : json::value(nullptr)}});
+    }
+    json::value mismatch;
+    if (const auto found = FindKeyCountMismatch(*checked)) {
+      mismatch = json::object{{"detail", found->detail}, {"advice", found->advice}};
     }
     call.done(AdminOk(json::object{{"shard", ShardNumber(checked->shard)},
                                    {"slot", checked->slot.value},
                                    {"equal", checked->equal()},
+                                   {"key_count_mismatch", std::move(mismatch)},
                                    {"replicas", std::move(replicas)}}));
   };
   checks.Run(*shard, LeaderOf(*shard), patience, answer);

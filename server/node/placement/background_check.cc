@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "kv/base/period.h"
+#include "server/node/placement/key_count_mismatch.h"
 #include "server/node/replica/storage/digest_runner.h"
 
 namespace decree::node {
@@ -32,7 +33,7 @@ bool HasDigest(const CheckedReplica& replica) {
   return !replica.digest.empty() && !replica.digest.starts_with(busy);
 }
 
-// Empty if the digests that exist are readable and equal.
+// Empty if the digests that exist are readable and equal, and the key counts match.
 std::string DescribeDifference(const CheckedShard& checked) {
   std::set<std::string> digests;
   std::string text;
@@ -43,6 +44,9 @@ std::string DescribeDifference(const CheckedShard& checked) {
     unreadable |= replica.digest.starts_with(kUnreadableDigest);
     text += (text.empty() ? "node " : ", node ") + ToString(replica.place.node) + " " +
             replica.digest.substr(0, kShownDigestBytes);
+  }
+  if (const auto mismatch = FindKeyCountMismatch(checked); mismatch && !unreadable) {
+    return mismatch->detail + "; " + mismatch->advice;
   }
   if (digests.size() <= 1 && !unreadable) return {};
   return (unreadable ? kDamagedAtSlot : "the replicas differ at slot ") + ToString(checked.slot) +
@@ -91,11 +95,19 @@ void BackgroundCheck::OnChecked(const CheckedShard& checked) {
   if (!leader_.running() || port_.state() == nullptr) return;
   compared_in_[checked.shard] = port_.state()->Shard(checked.shard)->entry.epoch;
   std::string difference = DescribeDifference(checked);
+  const std::string known = DifferenceOf(checked.shard);
+  const bool was_mismatch = known.starts_with(kKeyCountMismatch);
   const bool complete = std::ranges::all_of(checked.replicas, [&](const CheckedReplica& replica) {
-    return HasDigest(replica) || port_.IsStale(checked.shard, replica.place);
+    return (HasDigest(replica) && (replica.count || !was_mismatch)) ||
+           port_.IsStale(checked.shard, replica.place);
   });
   const bool differs = !difference.empty();
-  if (differs == Differs(checked.shard) || (!differs && !complete)) return;
+  const bool is_mismatch = difference.starts_with(kKeyCountMismatch);
+  // The advice for a mismatch must be current. It also replaces what an earlier release recorded.
+  const bool changed = is_mismatch || was_mismatch ? difference != known : differs == known.empty();
+  // A comparison that lacks a replica cannot end an alarm, or replace one about missing keys.
+  const bool conclusive = complete || is_mismatch || (differs && !was_mismatch);
+  if (!changed || !conclusive) return;
   const std::string name =
       checked.shard == kPlacementShard ? "the placement group" : "shard " + ToString(checked.shard);
   port_.Log(differs ? LogLevel::kError : LogLevel::kInfo,
@@ -108,7 +120,9 @@ void BackgroundCheck::RecordResults() {
   if (recording_ > 0) return;
   const rebalance::PlacementState& state = *port_.state();
   std::erase_if(results_, [&](const auto& result) {
-    return state.differences().contains(result.first) != result.second.empty();
+    const auto stored = state.differences().find(result.first);
+    return stored == state.differences().end() ? result.second.empty()
+                                               : stored->second == result.second;
   });
   if (state.format_level() < kFormatLevel2) return;
   for (const auto& [shard, difference] : results_) {
@@ -118,11 +132,13 @@ void BackgroundCheck::RecordResults() {
   }
 }
 
-bool BackgroundCheck::Differs(ShardId shard) const {
-  const auto result = results_.find(shard);
-  if (result != results_.end()) return !result->second.empty();
-  return port_.state()->differences().contains(shard);
+std::string BackgroundCheck::DifferenceOf(ShardId shard) const {
+  if (const auto result = results_.find(shard); result != results_.end()) return result->second;
+  const auto stored = port_.state()->differences().find(shard);
+  return stored == port_.state()->differences().end() ? std::string() : stored->second;
 }
+
+bool BackgroundCheck::Differs(ShardId shard) const { return !DifferenceOf(shard).empty(); }
 
 std::map<ShardId, std::string> BackgroundCheck::Differences() const {
   std::map<ShardId, std::string> differences = port_.state()->differences();

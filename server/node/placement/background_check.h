@@ -1,6 +1,6 @@
 // Compares the replicas of one shard after another while this node leads the placement group, and
-// records the results, including those of `decree check`. A difference raises an alarm and changes
-// no data. Control executor only.
+// records the results, including those of `decree check`. A difference, between replicas or between
+// the rows and the key count of one, raises an alarm and changes no data. Control executor only.
 #pragma once
 
 #include <cstdint>
@@ -33,6 +33,7 @@ class BackgroundCheck {
  private:
   void Tick();
   void RecordResults();
+  std::string DifferenceOf(ShardId shard) const;  // empty: none
   void CompareNext();
   std::optional<ShardId> FindSuspect();
   std::optional<ShardId> NextOfPass();

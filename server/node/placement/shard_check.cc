@@ -19,6 +19,13 @@ bool Awaited(const CheckedReplica& replica) {
   return replica.digest.empty() && replica.gone.empty();
 }
 
+Result<StatusWithKeyCounts> DecodeCheckedStatus(const RpcResponse& response, bool with_counts) {
+  if (with_counts) return Decode<StatusWithKeyCounts>(response.body);
+  auto status = DecodeResponse<Method::kReplicaStatus>(response);
+  if (!status) return status.error();
+  return StatusWithKeyCounts{{}, *std::move(status)};
+}
+
 }  // namespace
 
 bool CheckedShard::equal() const {
@@ -125,6 +132,7 @@ void ShardCheck::Ask(std::size_t index) {
   const ReplicaPlace& place = checked_.replicas[index].place;
   const StatusRequest status{{checked_.shard, place.replica}};
   RpcRequest request = MakeCall<Method::kReplicaStatus>(checked_.shard, kAttemptMs, status);
+  if (checked_.replicas[index].counts_keys) request.body = Encode(KeyCountRequest{status.key});
   port_->CallNode(place.node, std::move(request),
                   [self = shared_from_this(), index](const RpcResponse& response) {
                     self->OnStatus(index, response);
@@ -133,18 +141,24 @@ void ShardCheck::Ask(std::size_t index) {
 }
 
 void ShardCheck::OnStatus(std::size_t index, const RpcResponse& response) {
-  const auto status = DecodeResponse<Method::kReplicaStatus>(response);
-  if (response.code != Errc::kOk || !status) return;
-  const auto& reading = status->comparing;
+  CheckedReplica& replica = checked_.replicas[index];
+  // The next round asks in the form that every release knows.
+  if (response.code == Errc::kInvalidArgument) replica.counts_keys = false;
+  const auto answer = DecodeCheckedStatus(response, replica.counts_keys);
+  if (response.code != Errc::kOk || !answer) return;
+  const rebalance::ReplicaStatus& status = answer->status;
+  const auto& reading = status.comparing;
   if (std::find(reading.begin(), reading.end(), checked_.slot) != reading.end()) {
     marked_at_ = Now();
-    CheckedReplica& replica = checked_.replicas[index];
-    if (std::exchange(replica.compared_bytes, status->compared_bytes) != status->compared_bytes) {
+    if (std::exchange(replica.compared_bytes, status.compared_bytes) != status.compared_bytes) {
       replica.reading_until = Now() + kDigestStallTimeout;
     }
   }
-  for (const rebalance::ReplicaDigest& entry : status->digests) {
-    if (entry.slot == checked_.slot) checked_.replicas[index].digest = entry.digest;
+  for (const rebalance::ReplicaDigest& entry : status.digests) {
+    if (entry.slot == checked_.slot) replica.digest = entry.digest;
+  }
+  for (const KeyCount& count : answer->counts) {
+    if (count.slot == checked_.slot) replica.count = count;
   }
 }
 

@@ -1,6 +1,6 @@
 // Compares the replicas of a shard at one slot: a mark is chosen in its log, every replica digests
-// its rows as of the mark's slot, and the digests are collected. One check a shard runs at a time:
-// who asks meanwhile waits for the same mark. Worker 0 only.
+// its rows as of the mark's slot, and the digests and key counts are collected. One check a shard
+// runs at a time: who asks meanwhile waits for the same mark. Worker 0 only.
 #pragma once
 
 #include <functional>
@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "kv/api/shard_map.h"
+#include "server/node/common/key_count.h"
 #include "server/node/placement/placement_port.h"
 
 namespace decree::node {
@@ -22,6 +23,8 @@ struct CheckedReplica {
   // What it has read for all digests, and until when that counts as progress with this one.
   std::optional<std::uint64_t> compared_bytes = {};
   Instant reading_until = {};
+  std::optional<KeyCount> count = {};  // comes with the digest, if at all
+  bool counts_keys = true;             // false: its node runs a release before 0.7.0
 
   bool IsReading(Instant now) const { return digest.empty() && now < reading_until; }
 };

@@ -132,6 +132,7 @@ class ShardHost final : public std::enable_shared_from_this<ShardHost>,
   void Watch(WatchRequest&& request, RpcReply&& reply) {
     watches_.Watch(std::move(request), std::move(reply));
   }
+  const std::vector<KeyCount>& key_counts() const { return digests_.key_counts(); }
   ViewPinner& pinner() { return pinner_; }
   WatchService& watches() { return watches_; }
   void Change(ChangeMembers&& change, RpcReply&& reply) {

@@ -6,6 +6,7 @@
 #include "kv/api/bulk.h"
 #include "kv/api/limits.h"
 #include "kv/base/mark.h"
+#include "server/node/common/key_count.h"
 #include "server/node/worker/depth_check.h"
 #include "server/node/worker/node_scan.h"
 #include "server/node/worker/node_shared.h"
@@ -202,6 +203,12 @@ void RequestDispatcher::Handle(const RpcRequest& request, RpcReply&& reply) {
   } else if constexpr (kMethod == Method::kScanShards) {
     ScanShards(node_, request, std::move(reply));
   } else if (auto body = DecodeRequest<kMethod>(request); !body) {
+    if constexpr (kMethod == Method::kReplicaStatus) {
+      const auto counts = Decode<KeyCountRequest>(request.body);
+      if (counts && counts->level == kFormatLevel7) {
+        return HandleKeyCounts(counts->key, std::move(reply));
+      }
+    }
     reply(Reject(Errc::kInvalidArgument, "malformed request body"));
   } else if constexpr (kMethod == Method::kReplicaStatus) {
     HandleStatus(*body, reply);
@@ -291,6 +298,16 @@ void RequestDispatcher::HandleStatus(const StatusRequest& status, const RpcReply
     answer.log = host ? host->DescribeLog() : rebalance::LogStatus();
   }
   listener_.OnStatusRequest(status.key, std::move(answer), reply);
+}
+
+// Counts and digests are taken in one turn, so that no digest arrives without its count.
+void RequestDispatcher::HandleKeyCounts(ReplicaKey key, RpcReply&& reply) {
+  const auto host = key.replica ? worker_.Find(key) : worker_.FindShard(key.shard);
+  std::string counts = Encode(host ? host->key_counts() : std::vector<KeyCount>());
+  HandleStatus({key}, [counts = std::move(counts), reply = std::move(reply)](RpcResponse status) {
+    if (status.code == Errc::kOk) status.body.insert(0, counts);  // now a StatusWithKeyCounts
+    reply(std::move(status));
+  });
 }
 
 void RequestDispatcher::HandleCompact(const CompactRequest& compact, const RpcReply& reply) {

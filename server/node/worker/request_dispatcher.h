@@ -50,6 +50,7 @@ class RequestDispatcher {
   void HandleAtReplica(ShardHost& host, const RpcRequest& request, RequestOf<kMethod>&& body,
                        RpcReply&& reply);
   void HandleStatus(const StatusRequest& status, const RpcReply& reply);
+  void HandleKeyCounts(ReplicaKey key, RpcReply&& reply);
   void HandleCompact(const CompactRequest& compact, const RpcReply& reply);
 
   NodeShared& node_;

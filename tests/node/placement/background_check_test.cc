@@ -1,5 +1,6 @@
 #include "server/node/placement/background_check.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "server/node/placement/move_driver.h"
@@ -115,6 +116,42 @@ TEST_F(BackgroundCheckTest, DamageIsAnAlarmButALackOfDescriptorsIsNot) {
   EXPECT_FALSE(check_.Differs(ShardId{0}));
   check_.OnChecked({ShardId{1}, Slot{9}, {{{}, unreadable(Errc::kCorruption), ""}}});
   EXPECT_TRUE(check_.Differs(ShardId{1}));
+}
+
+TEST_F(BackgroundCheckTest, AMismatchReplacesAnOlderAlarmAndEndsOnlyWhenAllAreCounted) {
+  const auto stored = [&] { return state()->differences().at(ShardId{0}); };
+  options_.compare_every = 1min;
+  Apply(rebalance::RaiseFormatLevel{kFormatLevel2, state()->Members()});
+  Apply(rebalance::NoteComparison{ShardId{0}, "the replicas differ at slot 3"});
+  lost_rows.insert(ReplicaId{2});
+  Pass(2min);
+  EXPECT_THAT(stored(), testing::HasSubstr("node 2 stores 5 keys but counts 7"));
+  EXPECT_THAT(stored(), testing::HasSubstr("intact on nodes 1, 3, so rebuild it on node 2"));
+  without_key_counts = {NodeId{3}};
+  Pass(2min);
+  EXPECT_THAT(stored(), testing::HasSubstr("replace none yet"));
+  without_key_counts = {NodeId{2}};
+  Pass(2min);
+  EXPECT_TRUE(check_.Differs(ShardId{0}));
+  without_key_counts.clear();
+  lost_rows.clear();
+  Pass(2min);
+  EXPECT_TRUE(state()->differences().empty());
+}
+
+TEST_F(BackgroundCheckTest, AReplicaOfAnEarlierReleaseIsStillCompared) {
+  without_key_counts = {NodeId{2}};
+  corrupted.insert(ReplicaId{2});
+  Pass(2min);
+  EXPECT_THAT(check_.Differences()[ShardId{0}], testing::HasSubstr("node 2 bad"));
+}
+
+TEST_F(BackgroundCheckTest, AReplicaWithFewerRowsIsNeverCalledIntact) {
+  CheckedShard checked{ShardId{0}, Slot{9}, {{{}, "short", ""}, {{}, "complete", ""}}};
+  checked.replicas[0].count = {Slot{9}, 5, 5};  // it led during the recount after a split
+  checked.replicas[1].count = {Slot{9}, 5, 7};
+  check_.OnChecked(checked);
+  EXPECT_THAT(check_.Differences()[ShardId{0}], testing::HasSubstr("no replica is known"));
 }
 
 }  // namespace

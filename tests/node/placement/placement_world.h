@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "consensus/decree.h"
+#include "server/node/common/key_count.h"
 #include "server/node/common/node_rpc.h"
 #include "server/node/control/state/catalogs.h"
 #include "server/node/placement/placement_port.h"
@@ -141,6 +142,8 @@ class PlacementWorld : public PlacementPort {
   std::set<NodeId> down;                 // do not answer
   std::optional<CreateReplica> created;  // the last one that was asked for
   std::set<ReplicaId> corrupted;         // digest something else
+  std::set<ReplicaId> lost_rows;         // store 5 keys but count 7
+  std::set<NodeId> without_key_counts;   // run a release before 0.7.0
   std::map<ReplicaId, FetchPace> paces;  // what targets were told last
   double loss = 0;               // this share of the calls is lost, half of them after they ran
   std::set<Method> ignored;      // answered kOk, and nothing happens
@@ -251,6 +254,7 @@ class PlacementWorld : public PlacementPort {
     switch (request.method) {
       case Method::kReplicaStatus: {
         const auto asked = Decode<StatusRequest>(request.body);
+        if (!asked) return KeyCounts(node, shard, Decode<KeyCountRequest>(request.body)->key);
         if (asked->pace) paces[asked->key.replica] = *asked->pace;
         return Status(node, shard, asked->key, asked->write_limit->has_value());
       }
@@ -269,6 +273,17 @@ class PlacementWorld : public PlacementPort {
   static RpcResponse Say(Errc code) {
     RpcResponse response;
     response.code = code;
+    return response;
+  }
+  RpcResponse KeyCounts(NodeId node, const ModelShard& shard, ReplicaKey key) {
+    if (without_key_counts.contains(node)) return Say(Errc::kInvalidArgument);
+    RpcResponse response = Status(node, shard, key, false);
+    StatusWithKeyCounts answer{{}, *Decode<rebalance::ReplicaStatus>(response.body)};
+    for (const rebalance::ReplicaDigest& digest : answer.status.digests) {
+      if (key.shard == kPlacementShard) continue;
+      answer.counts.push_back({digest.slot, 7, lost_rows.contains(key.replica) ? 5U : 7U});
+    }
+    response.body = Encode(answer);
     return response;
   }
   RpcResponse Status(NodeId node, const ModelShard& shard, ReplicaKey key, bool with_log) {

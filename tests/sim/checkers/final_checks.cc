@@ -4,6 +4,8 @@
 #include <boost/json.hpp>
 #include <set>
 
+#include "server/node/common/key_count.h"
+
 namespace decree::sim {
 namespace {
 
@@ -104,6 +106,19 @@ bool WriteMark(Cluster& cluster, ShardId shard, const std::string& name) {
   return false;
 }
 
+void CheckKeyCountsOf(Cluster& cluster, ShardId shard, MachineId at) {
+  const node::KeyCountRequest request{{shard, ReplicaId{}}};
+  const auto response = cluster.Ask(at, {Method::kReplicaStatus, shard, 1000, Encode(request)});
+  if (!response || response->code != Errc::kOk) return;
+  const auto answer = Decode<node::StatusWithKeyCounts>(response->body).value();
+  for (const node::KeyCount& count : answer.counts) {
+    if (count.matches()) continue;
+    cluster.world().Fail("shard " + ToString(shard) + ": node " + std::to_string(at) + " stores " +
+                         std::to_string(count.rows) + " keys but counts " +
+                         std::to_string(count.keys) + " at slot " + ToString(count.slot));
+  }
+}
+
 void CheckDigestsOf(Cluster& cluster, ShardId shard, Nanos at_most) {
   World& world = cluster.world();
   Slot before;
@@ -128,6 +143,7 @@ void CheckDigestsOf(Cluster& cluster, ShardId shard, Nanos at_most) {
                       Describe(StatusesOf(cluster, shard)) + "; " + (moves ? moves->body : ""));
   }
   for (const auto& [at, digest] : digests) {
+    CheckKeyCountsOf(cluster, shard, at);
     if (digest == digests.begin()->second) continue;
     world.Fail(name + ": the rows of nodes " + std::to_string(digests.begin()->first) + " and " +
                std::to_string(at) + " differ at one slot");

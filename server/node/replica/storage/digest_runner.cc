@@ -7,12 +7,29 @@
 #include "kv/base/mark.h"
 #include "kv/engine/row_digest.h"
 #include "kv/state/apply_hash.h"
+#include "kv/state/kv_rows.h"
 
 namespace decree::node {
 namespace {
 
 constexpr std::size_t kKeptDigests = 8;
 constexpr std::uint64_t kDigestPiece = std::uint64_t{1} << 20;
+
+// Between a split and its recount, the counter includes foreign keys whose rows may be gone. Below
+// format level 4 it is always exact, because a sweep removes a row and its count together.
+bool IsKeyCountExact(const store::MachineFacts& facts) {
+  return !facts.split.sweep_from || !facts.hides_foreign_rows();
+}
+
+// An expired key has its row and its count until it is purged, so every data row counts.
+store::RowDigest::Skip CountingDataRows(store::RowDigest::Skip skip, std::uint64_t& rows) {
+  return [skip = std::move(skip), prefix = store::DataKey(""), &rows](std::string_view key,
+                                                                      std::string_view value) {
+    if (skip(key, value)) return true;
+    if (key.starts_with(prefix)) ++rows;
+    return false;
+  };
+}
 
 }  // namespace
 
@@ -21,14 +38,22 @@ struct DigestRunner::Job {
       std::shared_ptr<const store::RowView> view)
       : slot(facts.applied),
         pin(std::move(held)),
-        rows(std::move(view), facts.hidden().DigestSkip()) {}
+        count{facts.applied, facts.keys},
+        count_is_exact(IsKeyCountExact(facts)),
+        rows(std::move(view), CountingDataRows(facts.hidden().DigestSkip(), count.rows)) {}
   Slot slot;
   std::shared_ptr<const void> pin;
+  KeyCount count;
+  bool count_is_exact;
   store::RowDigest rows;
 };
 
 void DigestRunner::Finish(Slot slot, std::string digest) {
-  if (finished_.size() == kKeptDigests) finished_.erase(finished_.begin());
+  if (finished_.size() == kKeptDigests) {
+    const Slot oldest = finished_.front().slot;
+    std::erase_if(key_counts_, [oldest](const KeyCount& count) { return count.slot == oldest; });
+    finished_.erase(finished_.begin());
+  }
   finished_.push_back({slot, std::move(digest)});
 }
 
@@ -62,8 +87,12 @@ void DigestRunner::OnPieceRead(const std::shared_ptr<Job>& job, const Result<boo
     std::string text =
         more ? job->rows.Hex() : std::string(kUnreadableDigest) + more.error().ToString();
     Finish(job->slot, std::move(text));
+    if (more && job->count_is_exact && context_.key().shard != kPlacementShard) {
+      key_counts_.push_back(job->count);
+    }
     const std::size_t erased = std::erase(running_, job);
     DECREE_CHECK(erased == 1 && finished_.size() <= kKeptDigests);
+    DECREE_CHECK(key_counts_.size() <= finished_.size());
     return;
   }
   bytes_read_ += kDigestPiece;

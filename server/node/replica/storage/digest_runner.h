@@ -1,5 +1,6 @@
-// Computes digests of a replica's rows at marked slots, for comparing replicas. It reads in the
-// background in rate-limited pieces, so that requests are not delayed.
+// Computes digests of a replica's rows at marked slots, for comparing replicas, and counts its keys
+// in the same pass. It reads in the background in rate-limited pieces, so that requests are not
+// delayed.
 #pragma once
 
 #include <cstdint>
@@ -11,6 +12,7 @@
 #include "kv/engine/disk.h"
 #include "kv/state/state_machine.h"
 #include "rebalance/move/move.h"
+#include "server/node/common/key_count.h"
 #include "server/node/replica/context/replica_context.h"
 
 namespace decree::node {
@@ -36,6 +38,8 @@ class DigestRunner {
   std::vector<Slot> RunningSlots() const;
   // The most recent results, in order of completion.
   const std::vector<rebalance::ReplicaDigest>& finished() const { return finished_; }
+  // Likewise. A digest has none unless it read all rows and the counter was exact at its slot.
+  const std::vector<KeyCount>& key_counts() const { return key_counts_; }
   std::uint64_t bytes_read() const { return bytes_read_; }
 
  private:
@@ -50,6 +54,7 @@ class DigestRunner {
 
   std::vector<std::shared_ptr<Job>> running_;
   std::vector<rebalance::ReplicaDigest> finished_;
+  std::vector<KeyCount> key_counts_;
   std::uint64_t bytes_read_ = 0;
   Slot skip_through_;
 };
