@@ -61,7 +61,7 @@ def test_a_wrong_snapshot_or_backup_is_noticed(cluster):
         _expect_failure("1 missing", life.check_snapshots, rng)
         _expect_failure("1 missing", operations.check_backup, life, rng, life.backups[0])
         life.store.request("DELETE", f"/v1/snapshots/{life.snapshots[0].id}", statuses=(204,))
-        _expect_failure("although no node stopped", life.check_snapshots, rng)
+        _expect_failure("without a disturbance", life.check_snapshots, rng)
 
 
 def test_a_failed_disk_or_an_exit_is_noticed(cluster):

@@ -8,8 +8,8 @@ from load import kv
 from stress_lib.model import count_bounds, describe, differences, wrong_expiries
 from stress_lib.store import TIMEOUT
 
-# `stops` is Store.stops from before it was taken.
-Snapshot = collections.namedtuple("Snapshot", "id prefix model taken stops")
+# `taken` is an Interval. `requested` is of time.monotonic.
+Snapshot = collections.namedtuple("Snapshot", "id prefix model taken requested")
 
 
 class SnapshotEnded(Exception):
@@ -34,7 +34,7 @@ def expect_count(what, count, models, when):
 
 def timeout_for(store, snapshot):
     """A request waits until its timeout for a node that holds a part and is gone."""
-    return "2s" if snapshot and store.was_stopped_since(snapshot.stops) else TIMEOUT
+    return "2s" if snapshot and store.was_disturbed_since(snapshot.requested) else TIMEOUT
 
 
 def _read(store, path, statuses=(200,), snapshot=None, **query):
@@ -123,7 +123,7 @@ def sample_keys(rng, model, count):
 
 
 def check_snapshot(store, snapshot, rng):
-    """False if it has ended, which only the stop of a node excuses."""
+    """False if it has ended, which only a disturbance excuses."""
     what, models = f"the snapshot of {snapshot.prefix!r}", [snapshot.model]
     keys = sample_keys(rng, snapshot.model, 10)
     try:
@@ -134,8 +134,8 @@ def check_snapshot(store, snapshot, rng):
         expect_rows(f"gets in {what}", _get(store, keys, snapshot),
                     [snapshot.model.only(keys)], snapshot.taken)
     except SnapshotEnded as ended:
-        expect(store.was_stopped_since(snapshot.stops),
-               f"{what} has ended although no node stopped: {ended}")
+        expect(store.was_disturbed_since(snapshot.requested),
+               f"{what} has ended without a disturbance: {ended}")
         return False
     return True
 

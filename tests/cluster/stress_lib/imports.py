@@ -2,6 +2,7 @@
 import base64
 import gzip
 import json
+import os
 import signal
 import time
 
@@ -47,6 +48,11 @@ def draw_import(planner):
         if options["ttl_as"] == "expires_at" or {"if_absent", "repeats"} <= options.keys():
             options["ttl_s"] = max(TTLS_S)
     return {**planner.bulk_load(), "form": form, **options}
+
+
+def draw_resumed_import(planner):
+    """An import that fails, and whose resume must remember the options."""
+    return {**draw_import(planner), "source": "invalid_record", "bare_resume": True}
 
 
 def _base64(text):
@@ -139,7 +145,9 @@ def _run_import(life, rng, records, form, options):
         done = store.run_once(*command, path)
         expect(done.returncode != 0, f"an invalid record was imported: {done}")
         _write_file(path, records, form, options)
-        store.run(*command, "--resume", path)
+        # A disturbance may have ended the import before it saved anything.
+        bare = options.get("bare_resume") and os.path.exists(path + ".decree-import")
+        store.run(*(["import"] if bare else command), "--resume", path)
     else:
         store.run(*command, path, again=("--resume",))
 

@@ -40,12 +40,12 @@ def draw_snapshot(planner):
 def snapshot(life, rng, prefix):
     if len(life.snapshots) == _MAX_SNAPSHOTS:
         release_snapshot(life, rng)
-    stops = life.store.stops
+    requested = time.monotonic()
     target = "/v1/snapshots?" + urllib.parse.urlencode({"ttl": "1h", "prefix": prefix})
     answer, (model,), taken = life.history.observe(
         lambda: life.store.request("POST", target, statuses=(201,)))
     life.snapshots.append(
-        checks.Snapshot(answer.json()["id"], prefix, model.within(prefix), taken, stops))
+        checks.Snapshot(answer.json()["id"], prefix, model.within(prefix), taken, requested))
 
 
 def release_snapshot(life, rng):

@@ -30,6 +30,8 @@ def _no_arguments(_planner):
 
 STEPS = {
     "import": Step("imports", Kind.LOAD, 4, imports.draw_import, imports.import_file),
+    "resumed_import": Step("resumes", Kind.LOAD, 2, imports.draw_resumed_import,
+                           imports.import_file),
     "sorted_batches": Step("sorted_batches", Kind.LOAD, 2, writes.draw_sorted_batches,
                            writes.sorted_batches),
     "puts": Step("puts", Kind.WRITE, 3, writes.draw_puts, writes.puts),

@@ -32,7 +32,6 @@ class Store(Cluster):
         self.shape = shape
         self.members = []  # the nodes that were started and not removed
         self.calls = {}  # of each node, if its system calls can fail
-        self.stops = 0  # changes before and after a node stops, which may end snapshots
         self._with_faults = with_faults
         self._stopped = set()
         self._disturbed_until = 0
@@ -95,14 +94,13 @@ class Store(Cluster):
     def stopping(self, nodes):
         """Meanwhile, these nodes need not run."""
         self._stopped = set(nodes)
-        self.stops += 1
         with self.disturbed():
             yield
-        self.stops += 1
         self._stopped = set()
 
-    def was_stopped_since(self, stops):
-        return self.stops != stops or stops % 2 == 1
+    def was_disturbed_since(self, moment):
+        """`moment` is of time.monotonic."""
+        return moment < self._disturbed_until
 
     def expect_running(self):
         expect(not self._closed, "the store is closed")
@@ -145,7 +143,7 @@ class Store(Cluster):
             if last.status in statuses:
                 return last
             expect(last.status in _RETRYABLE_STATUSES or
-                   (last.status == 500 and began < self._disturbed_until),
+                   (last.status == 500 and self.was_disturbed_since(began)),
                    f"{method} {target[:200]} at node {node.number}: {last.status} {last.body!r}")
             return None
         return self.wait(lambda: f"{method} {target[:200]} succeeds: {last}", attempt)
@@ -200,6 +198,6 @@ class Store(Cluster):
             if last.returncode == 0:
                 return last
             expect((judge and judge(last)) or last.returncode in _RETRYABLE_EXITS or
-                   (last.returncode == 1 and began < self._disturbed_until), summary())
+                   (last.returncode == 1 and self.was_disturbed_since(began)), summary())
             return None
         return self.wait(lambda: f"a command succeeds: {summary()}", attempt)
