@@ -2,6 +2,7 @@
 // different posters are shuffled by small random delays, as threads would.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <memory>
 
@@ -18,7 +19,12 @@ struct Clock {
   std::int64_t drift_ppm = 0;
   std::int64_t wall_offset_ms = 0;
 
-  Instant At(Nanos world) const { return Instant{start + world + world / 1'000'000 * drift_ppm}; }
+  // The drift comes in one step each millisecond. A slow clock stands still instead of going back.
+  Instant At(Nanos world) const {
+    const Nanos within = world % 1'000'000;
+    return Instant{start + world - within + std::max(within, -drift_ppm) +
+                   world / 1'000'000 * drift_ppm};
+  }
   Nanos WorldTime(Instant local) const;  // the first moment at which At() is not before `local`
   WallMs WallAt(Nanos world) const;
 };

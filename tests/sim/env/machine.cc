@@ -329,8 +329,9 @@ void Machine::JumpAhead(Nanos by) {
 
 void Machine::SetDrift(std::int64_t ppm) {
   Clock& clock = options_.clock;
-  clock.start += world_.now() / 1'000'000 * (clock.drift_ppm - ppm);  // goes on from where it is
+  const Instant before = clock.At(world_.now());
   clock.drift_ppm = ppm;
+  clock.start += before.ns - clock.At(world_.now()).ns;  // goes on from where it is
 }
 
 void Machine::Retire() {

@@ -17,6 +17,13 @@ std::shared_ptr<Life> NewLife(MachineId machine) {
   return std::make_shared<Life>(Life{machine, 1, true, 0});
 }
 
+TEST(WorldTest, ASlowClockNeverGoesBack) {
+  const Clock slow{.drift_ppm = -4'900};
+  for (Nanos world = 999'990; world < 1'006'000; ++world) {
+    ASSERT_LE(slow.At(world).ns, slow.At(world + 1).ns) << world;
+  }
+}
+
 TEST(WorldTest, RunsEventsInTheOrderOfTimeThenOfTheirMaking) {
   World world(1);
   std::string order;

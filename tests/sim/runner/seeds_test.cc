@@ -98,6 +98,7 @@ constexpr FormerFailure kFormerFailures[] = {
     {1'226'201'390, "the liveness check stalled the node to which a shard's only replica moved"},
     {1'227'902'705, "the linearizability search tried every subset of equivalent open writes"},
     {3'400'117, "a local read ignored an overdue lock on a range"},
+    {94, "the simulator's slow clock went back at each millisecond"},
 };
 
 TEST(SeedsTest, SeedsThatFailedOnceKeepEveryRule) {
