@@ -1532,7 +1532,7 @@ components:
               node: {$ref: '#/components/schemas/Id'}
               replica: {$ref: '#/components/schemas/Id'}
               digest: {type: [string, 'null']}
-              problem: {type: [string, 'null'], description: Why the replica was not queried}
+              problem: {type: [string, 'null'], description: 'Why the replica was not queried, or lacked the descriptors or memory to answer'}
               reading: {type: boolean, description: The replica is making progress with its digest. Repeat the request at once to keep waiting for the same slot. Absent before release 0.4.0.}
               keys: {type: [integer, 'null'], description: 'The key count that the replica keeps. Null without a readable digest, in the placement group, on a node before release 0.7.0, and from format level 4 while the shard is `sweeping`. Absent before release 0.7.0.'}
               rows: {type: [integer, 'null'], description: 'The keys that it stores, including expired ones that are not yet purged. Null or absent as `keys` is.'}

@@ -96,6 +96,8 @@ def test_the_only_copy_keeps_serving_its_other_keys(cluster):
     expect(refused.status == 503 and b"damaged" in refused.body, refused)
     del values[lost[0]]
     _expect_values(cluster.nodes, values)
+    checked = cluster.cli("check")
+    expect(checked.returncode == 1 and b"damaged files: node 1" in checked.stderr, checked)
     wait_until("the alarm", lambda: b"damaged files of shard 0" in cluster.cli("status").stdout, 30)
 
 

@@ -170,6 +170,14 @@ def test_reads_without_memory_are_no_damage(cluster):
     _fail_four_gets(cluster, errno.ENOMEM)
 
 
+def test_a_check_without_memory_finds_no_difference(cluster):
+    store, node = _three_nodes(cluster)
+    with store.calls[node].failing("read", errno.ENOMEM, ".sst"):
+        unchecked = run(cluster, "check", "--shard", "0", status=5)
+    expect(b"node 1: unreadable: busy" in unchecked.stderr, unchecked)
+    store.expect_unharmed()
+
+
 def test_a_passing_read_error_is_no_damage(cluster):
     _fail_four_gets(cluster, errno.EIO)
 

@@ -1,5 +1,6 @@
 #include "client/cli/commands/checker.h"
 
+#include <algorithm>
 #include <set>
 
 #include "client/cli/command_tree.h"
@@ -24,6 +25,10 @@ bool Differ(const json::value& answer) {
     if (Field(replica, "digest") != "-") digests.insert(Field(replica, "digest"));
   }
   return digests.size() > 1;
+}
+
+bool HasUnreadableDigest(const json::value& replica) {
+  return Field(replica, "digest").starts_with("unreadable: ");
 }
 
 bool IsReadingRows(const json::value& replica) { return At(replica, "reading") == true; }
@@ -81,12 +86,14 @@ Result<ShardCheck> RequestShardCheck(Client& db, const std::string& shard,
   }
   ReadKeyCounts(check);
   const json::value& equal = At(check.answer, "equal");
-  check.different = Differ(check.answer);
+  const bool differ = Differ(check.answer);
+  check.different =
+      differ || std::ranges::any_of(List(check.answer, "replicas"), HasUnreadableDigest);
   check.equal = !check.different && equal.is_bool() && equal.get_bool();
   if (check.equal) return check;
   if (!check.different) check.missing = WhoIsMissing(check.answer);
   check.problem = check.different
-                      ? "replicas differ: " + DigestsOf(check.answer)
+                      ? (differ ? "replicas differ: " : "damaged files: ") + DigestsOf(check.answer)
                       : "not all replicas were compared: " + Joined(check.missing, ", ");
   return check;
 }

@@ -15,7 +15,7 @@ struct ShardCheck {
   std::string shard;                 // its name
   std::uint32_t status = 200;        // from 400 up: it could not be checked
   bool equal = false;                // all replicas said, and said the same
-  bool different = false;            // two of them hold different rows
+  bool different = false;            // two of them hold different rows, or one is unreadable
   std::string problem;               // why not equal; empty if equal
   std::vector<std::string> missing;  // why each replica without a digest has none
   std::string mismatch;              // which replicas disagree with their key count; empty: none

@@ -523,11 +523,12 @@ void Impl::CheckShard(AdminCall&& call) {
     if (!checked) return call.Fail(checked.error());
     json::array replicas;
     for (const CheckedReplica& one : checked->replicas) {
+      const std::string& problem = one.HasDigest() || one.digest.empty() ? one.gone : one.digest;
       replicas.push_back(json::object{
           {"node", one.place.node.value},
           {"replica", one.place.replica.value},
-          {"digest", one.digest.empty() ? json::value(nullptr) : json::value(one.digest)},
-          {"problem", one.gone.empty() ? json::value(nullptr) : json::value(one.gone)},
+          {"digest", one.HasDigest() ? json::value(one.digest) : json::value(nullptr)},
+          {"problem", problem.empty() ? json::value(nullptr) : json::value(problem)},
           {"reading", one.IsReading(port.executor().Now())},
           {"keys", one.count ? json::value(one.count->keys) : json::value(nullptr)},
           {"rows", one.count ? json::value(one.count->rows) : json::value(nullptr)}});

@@ -27,19 +27,13 @@ Duration TimeAtMeanRate(std::uint64_t bytes) {
   return milliseconds(bytes / (kMeanCheckBytesPerS / 1000));
 }
 
-// A replica that ran out of file descriptors has said nothing about its data.
-bool HasDigest(const CheckedReplica& replica) {
-  const std::string busy = std::string(kUnreadableDigest) + std::string(ErrcName(Errc::kBusy));
-  return !replica.digest.empty() && !replica.digest.starts_with(busy);
-}
-
 // Empty if the digests that exist are readable and equal, and the key counts match.
 std::string DescribeDifference(const CheckedShard& checked) {
   std::set<std::string> digests;
   std::string text;
   bool unreadable = false;
   for (const CheckedReplica& replica : checked.replicas) {
-    if (!HasDigest(replica)) continue;
+    if (!replica.HasDigest()) continue;
     digests.insert(replica.digest);
     unreadable |= replica.digest.starts_with(kUnreadableDigest);
     text += (text.empty() ? "node " : ", node ") + ToString(replica.place.node) + " " +
@@ -98,7 +92,7 @@ void BackgroundCheck::OnChecked(const CheckedShard& checked) {
   const std::string known = DifferenceOf(checked.shard);
   const bool was_mismatch = known.starts_with(kKeyCountMismatch);
   const bool complete = std::ranges::all_of(checked.replicas, [&](const CheckedReplica& replica) {
-    return (HasDigest(replica) && (replica.count || !was_mismatch)) ||
+    return (replica.HasDigest() && (replica.count || !was_mismatch)) ||
            port_.IsStale(checked.shard, replica.place);
   });
   const bool differs = !difference.empty();
@@ -154,7 +148,7 @@ void BackgroundCheck::Compare(ShardId shard, std::function<void(bool)> done) {
   checks_.Run(shard, leader, kCheckTimeout + TimeAtMeanRate(BytesOf(shard)),
               [done = std::move(done)](const Result<CheckedShard>& checked) {
                 const auto settled = [](const CheckedReplica& replica) {
-                  return HasDigest(replica) || !replica.gone.empty();
+                  return replica.HasDigest() || !replica.gone.empty();
                 };
                 done(checked && std::ranges::all_of(checked->replicas, settled) &&
                      DescribeDifference(*checked).empty());

@@ -28,9 +28,16 @@ Result<StatusWithKeyCounts> DecodeCheckedStatus(const RpcResponse& response, boo
 
 }  // namespace
 
+bool CheckedReplica::HasDigest() const {
+  const std::string busy =
+      std::string(rebalance::kUnreadableDigest) + std::string(ErrcName(Errc::kBusy));
+  return !digest.empty() && !digest.starts_with(busy);
+}
+
 bool CheckedShard::equal() const {
   return std::all_of(replicas.begin(), replicas.end(), [this](const CheckedReplica& replica) {
-    return !replica.digest.empty() && replica.digest == replicas.front().digest;
+    return !replica.digest.empty() && !replica.digest.starts_with(rebalance::kUnreadableDigest) &&
+           replica.digest == replicas.front().digest;
   });
 }
 

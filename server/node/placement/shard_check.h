@@ -26,13 +26,15 @@ struct CheckedReplica {
   std::optional<KeyCount> count = {};  // comes with the digest, if at all
   bool counts_keys = true;             // false: its node runs a release before 0.7.0
 
+  // A replica that lacked descriptors or memory has said nothing about its data.
+  bool HasDigest() const;
   bool IsReading(Instant now) const { return digest.empty() && now < reading_until; }
 };
 struct CheckedShard {
   ShardId shard;
   Slot slot;
   std::vector<CheckedReplica> replicas;
-  bool equal() const;  // all said, and all the same
+  bool equal() const;  // all could read their rows, and all said the same
 };
 
 class ShardCheck : public std::enable_shared_from_this<ShardCheck> {
