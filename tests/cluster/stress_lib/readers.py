@@ -1,6 +1,7 @@
 """Threads that read and check the store while the steps change it."""
 import random
 import threading
+import time
 
 from harness import Failure
 from stress_lib import checks
@@ -49,9 +50,13 @@ class Readers:
     def _run(self, store, history, kind, seed):
         read, pause = READERS[kind]
         rng = random.Random(seed)
+        cpu_s = 0
         try:
-            while not self._stop.wait(pause):
+            # Checking an answer holds the interpreter's lock, which the steps need too.
+            while not self._stop.wait(pause + 3 * cpu_s):
+                began = time.thread_time()
                 read(store, history, rng)
+                cpu_s = time.thread_time() - began
         except Failure as failure:
             self._errors.append(Failure(f"in the background, {failure}"))
         except Exception as error:
