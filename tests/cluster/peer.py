@@ -8,6 +8,7 @@ import struct
 _HELLO, _REQUEST, _CONSENSUS, _CLAIM = 1, 2, 4, 6  # frames
 _CREATE, _DESTROY = 19, 20  # calls
 _PREPARE = 2  # message
+_PROTOCOL = 7  # a new cluster admits no peer of an earlier one
 
 _xxhash = ctypes.CDLL("libxxhash.so.0")
 _xxhash.XXH3_64bits.restype = ctypes.c_uint64
@@ -38,7 +39,7 @@ def _frame(kind, payload):
 
 def claim(connection, cluster_id):
     """Says that another cluster has a member at this address, and waits to be disconnected."""
-    connection.sendall(_frame(_CLAIM, b"") + _frame(_HELLO, _numbers(6, 1, cluster_id, 2)))
+    connection.sendall(_frame(_CLAIM, b"") + _frame(_HELLO, _numbers(_PROTOCOL, 1, cluster_id, 2)))
     with contextlib.suppress(OSError):
         while connection.recv(4096):
             pass
@@ -51,7 +52,7 @@ class Peer:
         self.name = name
         self.socket = socket.create_connection((node.host, node.rpc), timeout=20)
         self.file = self.socket.makefile("rb")
-        newest, oldest = 6, 1
+        newest, oldest = _PROTOCOL, 1
         self._send(_HELLO, _numbers(newest, oldest, cluster_id, name))
         self._receive()
 
