@@ -58,10 +58,11 @@ class PosixFile : public File {
   Result<std::string> ReadAt(std::uint64_t offset, std::size_t size) const override {
     std::string bytes(size, '\0');
     std::size_t have = 0;
+    bool repeated = false;  // one failure does not show that the file is damaged
     while (have < size) {
       const ssize_t n =
           ::pread(fd_, bytes.data() + have, size - have, static_cast<off_t>(offset + have));
-      if (n < 0 && errno == EINTR) continue;
+      if (n < 0 && (errno == EINTR || !std::exchange(repeated, true))) continue;
       if (n < 0) return SystemError("read", path_, errno);
       if (n == 0) break;
       have += static_cast<std::size_t>(n);

@@ -98,7 +98,7 @@ bool FileLog::RecycleOldest() {
     const bool votes = book_.LiveBytes(first) != 0;
     const Result<bool> collected = CollectVotes(first, &items);
     if (!collected && collected.error() != Errc::kBusy) {
-      Fail(collected.error());
+      FailUntilRestart(collected.error());
       return false;
     }
     lacks_files = !collected;

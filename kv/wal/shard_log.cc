@@ -462,6 +462,11 @@ bool FileLog::WaitAfter(const Error& error) {
 // P8: a disk whose write or fdatasync failed once is out for good; nothing is retried.
 void FileLog::Fail(const Error& error) {
   if (options_.on_failure) options_.on_failure(error);
+  FailUntilRestart(error);
+}
+
+// A failed read has lost no write, and the next start reads the whole log again.
+void FileLog::FailUntilRestart(const Error& error) {
   const std::lock_guard lock(state_mutex_);
   failed_ = error;
 }

@@ -103,6 +103,7 @@ class FileLog : public Log {
   void Publish(const Item* items, const Places& places);
   void Note(const Item& item, const LogPlace& place);
   void Fail(const Error& error);
+  void FailUntilRestart(const Error& error);
   bool MayPass(const Error& error) const;
   bool WaitAfter(const Error& error);
   void Requeue(Items& items);

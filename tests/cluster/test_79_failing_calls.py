@@ -1,4 +1,5 @@
 """A refused link, a shortage or a passing read error costs no data, no replica and no disk."""
+import contextlib
 import errno
 import itertools
 import json
@@ -133,6 +134,57 @@ def test_a_shortage_at_rename(cluster):
 
 def test_a_shortage_at_mkdir(cluster):
     _work_through_shortages(cluster, "mkdir")
+
+
+def test_one_failed_open_of_an_idle_database_is_no_damage(cluster):
+    store = _Store(cluster)
+    node = cluster.first(1)
+    store.load()
+    node.terminate()
+    node.start()  # the database is read-only now
+    store.calls[node].fail("open", errno.ENOMEM, "0-1/CURRENT", times=1)
+    store.load()
+    wait_until("a compaction", lambda: cluster.cli("compact").returncode == 0, 60)
+    expect(store.calls[node].failures("open") == 1, "the database was not opened")
+    store.expect_unharmed()
+
+
+def test_a_node_stops_while_its_manifest_waits_for_space(cluster):
+    node = cluster.new_node("--shards", "1")
+    calls = FailingCalls(node, node.folder + "/rows/0-1")
+    node.start()
+    run(cluster, "put", "k", "v" * 100_000)
+    run(cluster, "put", "l", "v" * 100_000)
+    with calls.failing("write", errno.ENOSPC, ".sst"):  # RocksDB then begins a recovery
+        wait_until("a refused flush", lambda: cluster.cli("compact").returncode != 0, 60)
+    wait_until("a compaction", lambda: cluster.cli("compact").returncode == 0, 60)
+    wait_until("a put", lambda: cluster.cli("put", "k", "w").returncode == 0, 60)
+    with open(node.folder + "/rows/0-1/CURRENT", encoding="ascii") as current:
+        calls.fail("write", errno.ENOSPC, current.read().strip())
+    expect(node.call("POST", "/v1/admin/compact", b"").status == 202, "a compaction")
+    wait_until("the manifest waits", lambda: calls.failures("write") > 20, 60)
+    calls.fail("write", errno.ENOSPC)
+    node.terminate(60)
+    calls.heal()
+    expect(node.start().call("GET", "/v1/kv/k?timeout=9s").body == b"w", "the last value")
+
+
+def test_failed_reads_of_the_log_leave_no_lasting_mark(cluster):
+    node = cluster.new_node("--shards", "8")
+    calls = FailingCalls(node, node.folder + "/log")
+    node.start()
+
+    def recycles_the_log():
+        with contextlib.suppress(OSError):
+            node.call("PUT", "/v1/kv/large", random.randbytes(900_000))
+        return calls.failures("read") > 0
+    for times in (1, 2):
+        for number in range(40):  # votes that stay in the log, and have to be copied
+            run(cluster, "put", f"small{number}", str(times))
+        calls.fail("read", errno.EIO, times=times)
+        wait_until("the log is read", recycles_the_log, 120, every=0)
+    expect(node.ended() == 1, "two failures in a row retire the only disk")
+    expect(node.start().call("GET", "/v1/kv/small0?timeout=9s").body == b"2", "the last value")
 
 
 def _three_nodes(cluster):

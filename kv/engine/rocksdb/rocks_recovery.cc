@@ -25,6 +25,12 @@ class RecoveryListener : public rocksdb::EventListener {
     const bool retryable = rocksdb::status_to_io_status(rocksdb::Status(*error)).GetRetryable();
     if (retryable && reason != rocksdb::BackgroundErrorReason::kCompaction) any_began_ = true;
   }
+  // RocksDB hears of a lack of space only when the node stops waiting for some. Its recovery from
+  // that would ignore the shutdown until space returns.
+  void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason /*reason*/, rocksdb::Status error,
+                            bool* recovers) override {
+    if (error.IsNoSpace()) *recovers = false;
+  }
   bool any_began() const { return any_began_; }
 
  private:

@@ -24,6 +24,12 @@ bool Mentions(const rocksdb::Status& status, std::string_view text) {
          std::string_view(status.getState()).find(text) != std::string_view::npos;
 }
 
+// An opening tries a file twice. If only the first attempt fails, RocksDB drops the error and
+// blames direct I/O, which Decree does not use.
+bool FailedOnlyOnce(const rocksdb::Status& status) {
+  return status.IsInvalidArgument() && Mentions(status, "Direct I/O is not supported");
+}
+
 // 0 if it has none of kClassifiedErrnos.
 int ErrnoOf(const rocksdb::Status& status) {
   for (const int number : kClassifiedErrnos) {
@@ -49,7 +55,9 @@ ErrorClass ClassifyStatus(FileCall call, const rocksdb::Status& status) {
 }
 
 bool IsTransient(const rocksdb::Status& status) {
-  return !status.ok() && ClassifyStatus(FileCall::kOrdinary, status) == ErrorClass::kTransient;
+  if (status.ok()) return false;
+  return ClassifyStatus(FileCall::kOrdinary, status) == ErrorClass::kTransient ||
+         FailedOnlyOnce(status);
 }
 
 bool IsFailedTableRead(const rocksdb::Status& status) {
