@@ -77,7 +77,7 @@ CommandWords WordsUnder(const CLI::App& app, const std::string& parent) {
   words.group = app.get_group();
   words.about = app.get_description();
   words.needs_command = app.get_require_subcommand_min() > 0;
-  for (const CLI::Option* option : app.get_options()) {
+  for (const CLI::Option* option : OwnOptions(app)) {
     if (option->get_group().empty()) continue;
     (option->get_positional() ? words.arguments : words.options).push_back(WordsOfOption(*option));
   }
@@ -103,6 +103,14 @@ std::string EscapeForParser(const std::string& value) {
   std::string doubled;
   for (const char c : value) doubled.append(2, c);
   return doubled;
+}
+
+std::vector<const CLI::Option*> OwnOptions(const CLI::App& app) {
+  std::vector<const CLI::Option*> options = app.get_options();
+  if (const CLI::App* parent = app.get_parent()) {
+    for (const CLI::Option* inherited : parent->get_options()) std::erase(options, inherited);
+  }
+  return options;
 }
 
 CommandWords WordsOf(const CLI::App& app) { return WordsUnder(app, CommandPath(app.get_parent())); }

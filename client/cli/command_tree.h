@@ -37,6 +37,9 @@ std::string Joined(const std::vector<std::string>& words, const char* between);
 // What CLI11 must be given so that it reads `value`.
 std::string EscapeForParser(const std::string& value);
 
+// Without the global options, which newer versions of CLI11 list for every command.
+std::vector<const CLI::Option*> OwnOptions(const CLI::App& app);
+
 // Without what is hidden, in the order of --help.
 CommandWords WordsOf(const CLI::App& app);
 

@@ -24,7 +24,7 @@ bool IsFlagOption(const CLI::Option& option) { return option.get_expected_max() 
 // The options of `command` that were given, on the command line or in the environment.
 JobOptions GivenOptions(const CLI::App& command) {
   JobOptions given;
-  for (const CLI::Option* option : command.get_options()) {
+  for (const CLI::Option* option : OwnOptions(command)) {
     if (!option->nonpositional()) continue;
     DECREE_CHECK(!option->get_lnames().empty() && option->get_expected_max() <= 1);
     if (option->count() == 0) continue;
