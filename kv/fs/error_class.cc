@@ -1,7 +1,6 @@
 #include "kv/fs/error_class.h"
 
-#include <cstring>
-#include <utility>
+#include <system_error>
 
 namespace decree::store {
 namespace {
@@ -53,7 +52,7 @@ ErrorClass ClassifyErrno(FileCall call, int error_number) {
 
 Error FileError(FileCall call, const std::string& what, const std::string& path, int error_number) {
   return {CodeOfClass(ClassifyErrno(call, error_number)),
-          what + " " + path + ": " + std::strerror(error_number)};
+          what + " " + path + ": " + std::generic_category().message(error_number)};
 }
 
 }  // namespace decree::store

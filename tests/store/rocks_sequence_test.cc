@@ -62,7 +62,8 @@ class IngestedRowsTest : public testing::Test {
   }
   std::string Expected() const {
     std::string text;
-    for (const auto& [row, value] : expected) text += (text.empty() ? "" : " ") + row + "=" + value;
+    for (const auto& [row, value] : expected)
+      text.append(text.empty() ? "" : " ").append(row).append("=").append(value);
     return text;
   }
   // The first compaction makes the database writable, so that the view is a snapshot of RocksDB.

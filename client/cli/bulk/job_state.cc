@@ -60,7 +60,7 @@ std::optional<JobState> ParseJobState(const std::string& text) {
 }  // namespace
 
 Result<std::optional<JobState>> ReadJobState(const std::string& path) {
-  if (Status regular = RejectSpecialFile(path); !regular) return regular.error();
+  if (const Status regular = RejectSpecialFile(path); !regular) return regular.error();
   std::ifstream file(path, std::ios::binary);
   if (!file) {
     if (errno == ENOENT || errno == ENOTDIR || errno == ENAMETOOLONG) {

@@ -155,7 +155,8 @@ std::optional<int> ResumableJob::Resume(Context& context, const JobState& saved,
     return options_.contains(option.first) || IsExcluded(option.first, options_);
   });
   for (const auto& [name, value] : added) {
-    if (Status set = Apply(name, value); !set) return RefuseState(context, set.error(), state_path);
+    if (const Status set = Apply(name, value); !set)
+      return RefuseState(context, set.error(), state_path);
   }
   if (!added.empty()) {
     context.err << "note: using the options saved in " << Printable(state_path) << ":"

@@ -28,8 +28,8 @@ class RepeatedKeys {
   std::optional<std::string> Warning() const {
     if (repeats_ == 0) return std::nullopt;
     return "records that repeat an earlier key: " + std::to_string(repeats_) +
-           (seen_.size() < kMaxKeys ? "" : " or more") + ", first " + first_ +
-           "; the " + (first_wins_ ? "first" : "last") + " record of a key wins";
+           (seen_.size() < kMaxKeys ? "" : " or more") + ", first " + first_ + "; the " +
+           (first_wins_ ? "first" : "last") + " record of a key wins";
   }
 
  private:
