@@ -37,7 +37,7 @@ struct Rule {                          // as failing_calls.py packs it
 
 Rule* MapRules() {
   constexpr std::size_t kBytes = (static_cast<std::size_t>(Call::kMkdir) + 1) * sizeof(Rule);
-  const char* path = std::getenv("FAILING_CALLS");
+  const char* path = std::getenv("FAILING_CALLS");  // NOLINT(concurrency-mt-unsafe): at load
   if (path == nullptr) return nullptr;
   const auto fd = static_cast<int>(syscall(SYS_openat, AT_FDCWD, path, O_RDWR | O_CLOEXEC));
   void* shared = mmap(nullptr, kBytes, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
@@ -47,7 +47,7 @@ Rule* MapRules() {
 }
 
 // Null while the library is being loaded, because the allocator reads files before that.
-Rule* const kRules = MapRules();
+Rule* const rules = MapRules();
 
 bool Matches(const Rule& rule, const char* path) {
   const std::string_view name = path;
@@ -63,8 +63,8 @@ bool Matches(const Rule& rule, int fd) {
 
 template <class Target>
 bool Fails(Call call, Target target) {
-  if (kRules == nullptr) return false;
-  Rule& rule = kRules[static_cast<int>(call)];
+  if (rules == nullptr) return false;
+  Rule& rule = rules[static_cast<int>(call)];
   const auto error = static_cast<int>(rule.error);
   if (error == 0 || !Matches(rule, target)) return false;
   if (++rule.calls % rule.every != 0) return false;
@@ -111,7 +111,7 @@ ssize_t pread(int fd, void* bytes, size_t size, off_t offset) {
 // It only tries the page cache. The blocking read that follows its refusal meets the failure.
 ssize_t preadv2(int fd, const iovec* parts, int count, off_t offset, int flags) {
   static const auto real = reinterpret_cast<decltype(&preadv2)>(dlsym(RTLD_NEXT, "preadv2"));
-  if (kRules == nullptr || kRules[static_cast<int>(Call::kRead)].error == 0) {
+  if (rules == nullptr || rules[static_cast<int>(Call::kRead)].error == 0) {
     return real(fd, parts, count, offset, flags);
   }
   errno = EAGAIN;
