@@ -33,7 +33,7 @@ OPTIONS = {
         "--stale": None},  # excludes --resume
     "backup": {
         "--base": ["base"], "--full": [],
-        "--partial": None},  # each run copies all shards anew
+        "--partial": None},  # each run copies all shards again
     "restore": {
         "--resume": None,
         "--accept-loss": None, "--partial": None},  # a run that needs it is refused without it

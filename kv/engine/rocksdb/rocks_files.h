@@ -1,7 +1,7 @@
-// The file system as RocksDB sees it. OPTIONS files, which it writes whenever a database is opened
-// and nobody here reads, wait for no disk: half of what an opening waits for. Transient errors and
-// refused links say nothing about the disk (kv/fs/error_class.h). RocksDB is told to try a flush or
-// compaction again later, or to copy the file, instead of giving the database up.
+// The file system as RocksDB sees it. Decree never reads the OPTIONS files, so they are not synced,
+// which halves the time that an opening waits for the disk. Transient errors and refused links say
+// nothing about the disk (kv/fs/error_class.h). RocksDB is told to try a flush or compaction again
+// later, or to copy the file, instead of giving the database up.
 #pragma once
 
 #include <rocksdb/file_system.h>

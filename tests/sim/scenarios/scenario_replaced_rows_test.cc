@@ -1,5 +1,5 @@
 // A read snapshot is held across each event that replaces or removes a replica's rows. It keeps its
-// instant or ends with snapshot_expired, and the event finishes although nobody releases it.
+// instant or ends with snapshot_expired, and the event finishes although it is never released.
 #include <gmock/gmock.h>
 
 #include <functional>
