@@ -4,6 +4,7 @@
 #include <rocksdb/metadata.h>
 #include <rocksdb/sst_file_writer.h>
 
+#include <atomic>
 #include <filesystem>
 #include <functional>
 #include <map>
@@ -175,21 +176,28 @@ TEST_F(IngestedRowsTest, TheFirstIngestionDeletesNoEarlierRowForAMoment) {
   EXPECT_TRUE(OpenAsStored(disk->RowsPath(key))->Get({}, "mfacts", &facts).ok());
 }
 
+// Each error gets a new database. One with several tables may be lifting its last level in the
+// background, and then writes the rows to its memtable instead of ingesting them.
 TEST_F(IngestedRowsTest, WithoutHardLinksFilesAreCopied) {
-  int part = 0;
   for (const int error : {EPERM, EXDEV, EMLINK, EOPNOTSUPP, ENOSYS, EACCES, EINVAL}) {
     SCOPED_TRACE(error);
-    int refused = 0;
-    const SystemCallFaults faults(
-        [&](const SystemCall& call) { return call.name == "link" && ++refused > 0 ? error : 0; });
-    Ingest(++part);
-    const auto checkpoint = CheckpointAndWait(*rows);
-    ASSERT_TRUE(checkpoint) << checkpoint.error();
-    EXPECT_GE(refused, 2);
-    EXPECT_TRUE(Await<Status>([this](const auto& done) { rows->Verify(done); }));
+    key = Key(100 + error, 1);
+    expected.clear();
+    Use(disk->OpenRows(key).value());
+    {
+      std::atomic<int> refused = 0;
+      const SystemCallFaults faults(
+          [&](const SystemCall& call) { return call.name == "link" && ++refused > 0 ? error : 0; });
+      Ingest(1);
+      EXPECT_GE(refused.exchange(0), 1);
+      const auto checkpoint = CheckpointAndWait(*rows);
+      ASSERT_TRUE(checkpoint) << checkpoint.error();
+      EXPECT_GE(refused, 1);
+      EXPECT_TRUE(Await<Status>([this](const auto& done) { rows->Verify(done); }));
+    }
+    OpenDisk();
+    EXPECT_EQ(Dump(*rows->View()), Expected());
   }
-  OpenDisk();
-  EXPECT_EQ(Dump(*rows->View()), Expected());
 }
 
 TEST_F(IngestedRowsTest, AViewIsHeldAcrossEveryEventThatReplacesRows) {
