@@ -229,7 +229,7 @@
       "a move goes to its switch without comparing digests (step 5)")                             \
   BUG(FILE_CHECKSUMS_NOT_COMPARED, "move", "kv/engine/rocksdb/rocks_snapshot.cc",                 \
       "a table that was damaged on the sender's disk is installed")                               \
-  BUG(CHUNK_CHECKSUM_IGNORED, "move", "server/node/snapshot/snapshot_fetch.cc",                   \
+  BUG(CHUNK_CHECKSUM_IGNORED, "move", "server/node/transfer/staging_job.cc",                      \
       "a chunk that was damaged in transit is written")                                           \
   BUG(MISSING_FILE_IGNORED, "move", "kv/engine/rocksdb/rocks_snapshot.cc",                        \
       "a snapshot that lacks a table is installed")                                               \

@@ -6,7 +6,7 @@
 
 #include "kv/base/frame.h"
 #include "kv/fs/staged_file.h"
-#include "server/node/snapshot/snapshot_fetch.h"
+#include "server/node/transfer/transfer_client.h"
 #include "tests/fuzz/fuzz_target.h"
 #include "tests/node/replica/host_cluster.h"
 #include "tests/support/mem_disk.h"
@@ -48,12 +48,13 @@ class Exchange {
  public:
   explicit Exchange(std::string_view input) : pieces_(input) {
     source_.AddDisk(disk_);
-    SnapshotFetch fetch(source_, disk_, {ShardId{3}, ReplicaId{9}}, {{ReplicaId{2}, NodeId{2}}, {}},
-                        {}, std::make_shared<SpacePromise>(source_.ledger_),
-                        [this](Result<std::unique_ptr<store::Staging>> result) {
-                          DECREE_CHECK(++ended_ == 1);
-                          staged_ = result.has_value();
-                        });
+    TransferClient fetch(source_, disk_, {ShardId{3}, ReplicaId{9}},
+                         {{ReplicaId{2}, NodeId{2}}, {}}, {},
+                         std::make_shared<SpacePromise>(source_.ledger_),
+                         [this](Result<std::unique_ptr<store::Staging>> result) {
+                           DECREE_CHECK(++ended_ == 1);
+                           staged_ = result.has_value();
+                         });
     for (int turns = 0; !source_.asked.empty() && turns < 200; ++turns) AnswerOne();
     DECREE_CHECK(fetch.bytes_done() <= fetch.bytes_total());
     if (staged_) DECREE_CHECK(fetch.bytes_done() == fetch.bytes_total());

@@ -4,4 +4,5 @@ if(sources)
     ${PROJECT_SOURCE_DIR}/tests/store/faulty_files.cc
     ${PROJECT_SOURCE_DIR}/tests/store/power_loss.cc
     DEPS decree_node_core decree_rocks decree_sim_fs)
+  target_compile_definitions(node_test PRIVATE ${testdata})
 endif()

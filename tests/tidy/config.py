@@ -62,8 +62,8 @@ EDGES = {
 
 # The folders of server/node, lowest first. A file includes only its own folder and earlier ones.
 NODE_FOLDERS = [f"server/node/{name}".rstrip("/") for name in (
-    "local_reads", "common", "clock", "health", "replica/context", "replica/write", "snapshot",
-    "txn", "replica/storage", "replica/read", "replica/membership", "replica", "worker",
+    "local_reads", "common", "clock", "health", "replica/context", "replica/write", "transfer",
+    "snapshot", "txn", "replica/storage", "replica/read", "replica/membership", "replica", "worker",
     "placement", "admin", "control/state", "control/startup", "control/recovery",
     "control/placement", "control/reporting", "control", "")]
 

@@ -471,7 +471,7 @@ rebalance::ReplicaStatus ShardHost::Describe() const {
   status.epoch_started =
       status.config.epoch && (status.config.epoch == Epoch{1} || status.chosen >= start);
   status.has_snapshot = static_cast<bool>(status.config.epoch);
-  const SnapshotFetch* fetch = receiver_.fetch();
+  const TransferClient* fetch = receiver_.fetch();
   status.snapshot_bytes_total = fetch ? fetch->bytes_total() : facts().data_bytes;
   status.snapshot_bytes_done = fetch ? fetch->bytes_done() : facts().data_bytes;
   status.data_bytes = facts().data_bytes;

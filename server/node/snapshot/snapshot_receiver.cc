@@ -51,10 +51,10 @@ void SnapshotReceiver::OnNeeded(const consensus::SnapshotNeed& need, std::uint64
   }
   if (fetch_ || pace_.paused() || context_.Now() < next_fetch_) return;
   next_fetch_ = context_.Now() + kFetchRetry;
-  fetch_ = std::make_unique<SnapshotFetch>(
+  fetch_ = std::make_unique<TransferClient>(
       context_.env(), disk_, context_.key(),
-      SnapshotFetch::Source{need.from, avoid_, referral_failures_ >= kMaxReferralFailures,
-                            unanswered_opens_ > 0, context_.group(), shard_bytes_},
+      TransferClient::Source{need.from, avoid_, referral_failures_ >= kMaxReferralFailures,
+                             unanswered_opens_ > 0, context_.group(), shard_bytes_},
       std::exchange(partial_, {}), reservation_,
       [this](Result<std::unique_ptr<store::Staging>> staged) { OnFetched(std::move(staged)); });
   fetch_->SetPace(pace_);

@@ -1,4 +1,4 @@
-// A replica as the target of snapshots. It runs one SnapshotFetch at a time and keeps what carries
+// A replica as the target of snapshots. It runs one TransferClient at a time and keeps what carries
 // over between attempts: received files, reserved space, and which source to avoid.
 #pragma once
 
@@ -10,7 +10,7 @@
 #include "consensus/replica.h"
 #include "kv/engine/disk.h"
 #include "server/node/replica/context/replica_context.h"
-#include "server/node/snapshot/snapshot_fetch.h"
+#include "server/node/transfer/transfer_client.h"
 
 namespace decree::node {
 
@@ -42,7 +42,7 @@ class SnapshotReceiver {
   void SetReservation(std::shared_ptr<SpacePromise> space) { reservation_ = std::move(space); }
   void Close();
 
-  const SnapshotFetch* fetch() const { return fetch_.get(); }  // null: none is running
+  const TransferClient* fetch() const { return fetch_.get(); }  // null: none is running
   // Also between two fetches. It ends when the replica gets on by itself.
   bool NeedsSnapshot() const { return fetch_ || needed_after_ == replica_.chosen(); }
   Errc LastingFailure() const;  // of the fetches; kOk unless they have kept failing
@@ -61,9 +61,9 @@ class SnapshotReceiver {
   const consensus::Replica& replica_;
   store::Disk& disk_;
 
-  std::unique_ptr<SnapshotFetch> fetch_;
+  std::unique_ptr<TransferClient> fetch_;
   std::shared_ptr<SpacePromise> reservation_;
-  PartialSnapshot partial_;        // left by a failed fetch; empty while one is running
+  PartialTransfer partial_;        // left by a failed fetch; empty while one is running
   std::uint64_t partials_ = 0;     // numbers them, so that a timer discards only its own
   ReplicaId avoid_;                // the source that failed last
   int unanswered_opens_ = 0;       // in a row; after one, even a small snapshot is sent in chunks

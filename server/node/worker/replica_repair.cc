@@ -172,12 +172,12 @@ void ReplicaRepair::ReadLog(const consensus::Member& source) {
 
 void ReplicaRepair::Fetch(const consensus::Member& source, Slot at_least) {
   DECREE_CHECK(!fetch_ && !worker_.Find(key_));
-  const SnapshotFetch::Source from{.member = source,
-                                   .here = true,
-                                   .chunks = failed_fetches_ > 0,
-                                   .shard_bytes = shard_bytes_,
-                                   .at_least = at_least};
-  fetch_ = std::make_unique<SnapshotFetch>(
+  const TransferClient::Source from{.member = source,
+                                    .here = true,
+                                    .chunks = failed_fetches_ > 0,
+                                    .shard_bytes = shard_bytes_,
+                                    .at_least = at_least};
+  fetch_ = std::make_unique<TransferClient>(
       worker_, disk_, key_, from, std::exchange(partial_, {}),
       std::make_shared<SpacePromise>(worker_.space_ledger(disk_)),
       [this](Result<std::unique_ptr<store::Staging>> rows) { OnFetched(std::move(rows)); });

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "kv/base/scope.h"
-#include "server/node/snapshot/snapshot_fetch.h"
+#include "server/node/transfer/transfer_client.h"
 #include "server/node/worker/worker_listener.h"
 
 namespace decree::node {
@@ -80,8 +80,8 @@ class ReplicaRepair {
   Errc stuck_on_ = Errc::kOk;
   Slot applied_;  // by the old rows at the previous poll, if they were open
   std::uint64_t shard_bytes_ = 0;
-  std::unique_ptr<SnapshotFetch> fetch_;
-  PartialSnapshot partial_;
+  std::unique_ptr<TransferClient> fetch_;
+  PartialTransfer partial_;
 };
 
 }  // namespace decree::node

@@ -36,7 +36,8 @@ class ChunkWindow {
     State state = State::kWanted;
     int tries = 0;
     Instant asked;
-    std::string answer;  // as it came
+    bool short_timeout = false;  // of the last request, so its expiry does not count as a try
+    std::string answer;          // as it came
   };
   struct File {
     std::uint64_t bytes = 0;

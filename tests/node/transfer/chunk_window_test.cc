@@ -1,4 +1,4 @@
-#include "server/node/snapshot/chunk_window.h"
+#include "server/node/transfer/chunk_window.h"
 
 #include <gtest/gtest.h>
 
