@@ -1,7 +1,7 @@
 // One replica of one shard: Multi-Paxos with epochs, learners and Seal
 // (docs/internals/consensus.md). Pure: an event in, an Output out. No clock, no thread, no I/O;
 // randomness from a seed. Copyable and hashable, so that a model checker can branch on it.
-// ShardHost is its only caller.
+// ReplicaHost drives it.
 //
 // The host calls one event function, then takes the output before the next event.
 #pragma once

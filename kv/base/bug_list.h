@@ -116,7 +116,7 @@
       "a get that is answered inline does not wait for an exclusive lock (T6)")                   \
   BUG(LOCK_VALID_FROM_ANSWER, "lease", "kv/routing/lock_lease.cc",                                \
       "a lock's validity is counted from the answer to a renewal, not from the request")          \
-  BUG(FAILED_SYNC_IGNORED, "log", "server/node/replica/shard_host.cc",                            \
+  BUG(FAILED_SYNC_IGNORED, "log", "server/node/replica/replica_host.cc",                          \
       "a replica goes on after a failed fsync as if it had succeeded (P8)")                       \
   BUG(TRIM_ABOVE_SNAPSHOT, "log", "server/node/replica/storage/log_truncator.cc",                 \
       "the log is trimmed above the durable rows (P10)")                                          \
@@ -128,7 +128,7 @@
       "a segment is recycled although votes in it are live")                                      \
   BUG(CORRUPT_IS_ABSENT, "log", "kv/wal/log_recovery.cc",                                         \
       "a damaged record reads as the end of the log (P9)")                                        \
-  BUG(LOST_ROWS_ACCEPTED, "log", "server/node/replica/shard_host.cc",                             \
+  BUG(LOST_ROWS_ACCEPTED, "log", "server/node/replica/stored_replica.cc",                         \
       "a replica whose rows were lost starts all the same (P9)")                                  \
   BUG(SEQUENCE_STAYS_ZERO, "log", "kv/engine/rocksdb/rocks_engine.cc",                            \
       "the first rows of a database are ingested at sequence number 0")                           \
@@ -144,7 +144,7 @@
       "a condition is decided when it is proposed, not when it is applied")                       \
   BUG(DELETE_FORGETS_VERSION, "session", "kv/state/kv_apply.cc",                                  \
       "a key that was deleted begins again at its first version")                                 \
-  BUG(UNKNOWN_SAID_AS_REFUSED, "session", "server/node/replica/write/write_pipeline.cc",          \
+  BUG(UNKNOWN_SAID_AS_REFUSED, "session", "server/node/replica/write/proposer.cc",                \
       "a write that may be chosen later is answered as not done")                                 \
   BUG(RETRIED_IN_A_NEW_SESSION, "session", "kv/routing/caller.cc",                                \
       "a write that may have run goes again under another session when its own is lost")          \
@@ -210,7 +210,7 @@
       "the initial values of a watch come from a replica that is behind")                         \
   BUG(RESUMES_BEFORE_SYNCED, "watch", "kv/routing/watch/key_watch.cc",                            \
       "a watch that broke off within its initial values resumes without the others")              \
-  BUG(SESSIONS_LEFT_OUT, "snapshot", "server/node/snapshot/snapshot_receiver.cc",                 \
+  BUG(SESSIONS_LEFT_OUT, "snapshot", "server/node/snapshot/transfer_receiver.cc",                 \
       "the session table is left out of a snapshot")                                              \
   BUG(IMPORT_KEEPS_OLD_ROWS, "snapshot",                                                          \
       "tests/support/mem_disk.cc kv/engine/rocksdb/file_disk_rows.cc",                            \
@@ -278,11 +278,11 @@
       "reads that were held for a Split are served after it (X11)")                               \
   BUG(SPLIT_IGNORES_INTENTS, "split", "server/node/replica/membership/membership_changer.cc",     \
       "a Split is proposed while a transaction holds locks (X5)")                                 \
-  BUG(SHALLOWER_REPLICA_SERVES, "test", "server/node/worker/depth_check.h",                       \
+  BUG(SHALLOWER_REPLICA_SERVES, "test", "server/node/replica/context/replica_context.cc",         \
       "a replica that lacks a Split serves a request for one half (X3)")                          \
   BUG(TWIN_IDS_REUSED, "test", "rebalance/placement/placement_splits.cc",                         \
       "a second attempt to split uses the replica ids of the first (X4)")                         \
-  BUG(TWIN_GETS_LATER_SNAPSHOT, "test", "server/node/worker/snapshot_server.cc",                  \
+  BUG(TWIN_GETS_LATER_SNAPSHOT, "test", "server/node/snapshot/transfer_server.cc",                \
       "a twin installs its parent's snapshot from after the Split (X8)")                          \
   BUG(REBUILT_WITHOUT_LOG, "test", "server/node/control/recovery/last_resort_copy.cc",            \
       "a shard that is rebuilt from an older replica lacks its unflushed writes (X10)")           \
@@ -343,7 +343,7 @@
       "a flush ends before the engine has the frozen tables")                                     \
   BUG(EXPIRED_ROW_STAYS_CACHED, "reads", "kv/engine/pending_rows.cc",                             \
       "a row that expiry has removed stays in the cache")                                         \
-  BUG(CACHE_SURVIVES_SNAPSHOT, "reads", "server/node/replica/shard_host.cc",                      \
+  BUG(CACHE_SURVIVES_SNAPSHOT, "reads", "server/node/replica/stored_replica.cc",                  \
       "cached rows are served after a snapshot has replaced them")                                \
   BUG(CACHE_SURVIVES_SPLIT, "test", "server/node/local_reads/direct_reader.cc",                   \
       "a cached row is served although a split gave its key to the other half")                   \

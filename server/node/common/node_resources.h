@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <vector>
 
 #include "kv/base/client_activity.h"
 #include "kv/engine/row_cache.h"
@@ -15,6 +16,7 @@
 #include "server/node/common/node_config.h"
 #include "server/node/common/old_clients.h"
 #include "server/node/common/space_ledger.h"
+#include "server/node/common/transport.h"
 #include "server/node/local_reads/local_shards.h"
 #include "server/node/local_reads/read_snapshot_table.h"
 
@@ -34,9 +36,13 @@ class KeptLog {
 
 struct NodeResources {
   NodeConfig config;
+  Transport* transport = nullptr;
+  std::vector<store::Disk*> disks;
 
   // Written by the control plane.
+  std::atomic<std::uint64_t> cluster_id{0};
   std::atomic<std::uint32_t> node_id{0};
+  std::atomic<bool> has_peers{false};
   std::atomic<std::uint64_t> map_version{0};
   std::atomic<FormatLevel> format_level{kFirstFormatLevel};  // never above the cluster's
   std::atomic<bool> follower_reads{false};  // as the placement leader says; false at a stop
@@ -54,6 +60,7 @@ struct NodeResources {
   ReadSnapshotTable read_snapshots;
   OldClients old_clients;
 
+  ClusterId cluster() const { return ClusterId{cluster_id.load(std::memory_order_acquire)}; }
   NodeId node() const { return NodeId{node_id.load(std::memory_order_acquire)}; }
 };
 

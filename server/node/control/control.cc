@@ -53,7 +53,7 @@ ClockMonitor::Hooks ClockHooks(ControlContext& node, PeerMonitor& peers) {
   const auto publish = [&node](const ClusterClock& clock, bool moved) {
     node.PostToWorkers([clock, moved](Worker& worker) {
       worker.SetClusterClock(clock);
-      if (moved) worker.ForEach([](ShardHost& host) { host.OnClusterClockMoved(); });
+      if (moved) worker.replicas().ForEachHost(&ReplicaHost::OnClusterClockMoved);
     });
   };
   return {call, publish, [&node](LogLevel level, std::string_view line) { node.Log(level, line); }};
@@ -63,8 +63,9 @@ ClockMonitor::Hooks ClockHooks(ControlContext& node, PeerMonitor& peers) {
 // shard with one voter has no successor.
 std::size_t GiveUpLeaderships(Worker& worker) {
   std::size_t leading = 0;
-  worker.ForEach([&](ShardHost& host) {
-    if (host.ReleaseReadLease()) ++leading;
+  worker.replicas().ForEach([&](ShardReplica& replica) {
+    ReplicaHost& host = replica.host();
+    if (replica.ReleaseReadLease()) ++leading;
     if (host.replica().role() != consensus::Role::kLeader) return;
     if (host.replica().config().voters.size() < 2) return;
     ++leading;
@@ -192,7 +193,7 @@ void Control::OnReplicasOpened() {
   opened_ = true;
   if (node_->stopping) return;
   // A founder has a map once its first decree is chosen, a node without one may find it (--join).
-  const bool may_come = node_->FindPlacementHost() || !node_->config.join.empty();
+  const bool may_come = node_->FindPlacement() || !node_->config.join.empty();
   if (maps_.map() || may_come) return ServeIfReady();
   FinishStart(Error(Errc::kUnavailable,
                     "cannot locate the cluster: no data directory has a saved shard map; pass the "

@@ -26,7 +26,7 @@ void ControlDispatcher::OnStatusRequest(ReplicaKey key, rebalance::ReplicaStatus
 // Not posted: the placement leader's work must stop in the same turn as the leadership ends.
 void ControlDispatcher::OnPlacementChanged() { to_.placement_changed(); }
 
-void ControlDispatcher::OnSnapshotReceived(store::Disk& disk, ReplicaKey key,
+void ControlDispatcher::OnTransferReceived(store::Disk& disk, ReplicaKey key,
                                            std::shared_ptr<store::Staging> snapshot) {
   DECREE_CHECK(snapshot != nullptr);
   node_->control_executor().Post([this, &disk, key, snapshot = std::move(snapshot)]() mutable {

@@ -38,7 +38,7 @@ class ControlDispatcher final : public WorkerListener {
   void OnRequest(NodeId from, RpcRequest request, RpcReply reply) override;
   void OnStatusRequest(ReplicaKey key, rebalance::ReplicaStatus status, RpcReply reply) override;
   void OnPlacementChanged() override;
-  void OnSnapshotReceived(store::Disk& disk, ReplicaKey key,
+  void OnTransferReceived(store::Disk& disk, ReplicaKey key,
                           std::shared_ptr<store::Staging> snapshot) override;
   void OnRepairPostponed(ReplicaKey key) override;
   void OnReplicaFailed(store::Disk& disk, ReplicaKey key, const Error& error) override;

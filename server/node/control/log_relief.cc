@@ -21,14 +21,14 @@ constexpr std::uint64_t kLongLogSlots = 512;
 constexpr std::size_t kLongLogBytes = std::size_t{128} << 10;
 constexpr std::uint64_t kLongLogSlotsWithDatabase = 128;
 
-bool IsUnreplicated(const ShardHost& host) {
+bool IsUnreplicated(const ReplicaHost& host) {
   const consensus::Config& config = host.replica().config();
   return config.voters.size() == 1 && config.learners.empty();
 }
 
-bool HasLongLog(const ShardHost& host) {
+bool HasLongLog(ReplicaHost& host) {
   const consensus::Replica& replica = host.replica();
-  const std::uint64_t least = host.flushed() ? kLongLogSlotsWithDatabase : kLongLogSlots;
+  const std::uint64_t least = host.log().flushed() ? kLongLogSlotsWithDatabase : kLongLogSlots;
   // Each start adds a slot to every shard. Different limits spread their flushes over many stops.
   const std::uint64_t slots = least + (host.key().shard.value % least);
   return replica.chosen().value > replica.trimmed().value + slots ||
@@ -38,26 +38,27 @@ bool HasLongLog(const ShardHost& host) {
 }  // namespace
 
 void TrimFlushedLogs(Worker& worker) {
-  worker.ForEach([](ShardHost& host) {
-    if (IsUnreplicated(host) && host.flushed()) host.disk().log().Trim(host.key(), host.flushed());
+  worker.replicas().ForEachHost([](ReplicaHost& host) {
+    const Slot flushed = host.log().flushed();
+    if (IsUnreplicated(host) && flushed) host.disk().log().Trim(host.key(), flushed);
   });
 }
 
 std::size_t ReleaseLongLogs(Worker& worker) {
   std::size_t flushing = 0;
-  worker.ForEach([&flushing](ShardHost& host) {
+  worker.replicas().ForEachHost([&flushing](ReplicaHost& host) {
     if (!IsUnreplicated(host) || !HasLongLog(host)) return;
-    if (host.engine().DiskFull()) return;  // the flush could only wait
-    host.ReleaseLog();
-    if (host.flushed() < host.replica().chosen()) ++flushing;
+    if (host.rows().DiskFull()) return;  // the flush could only wait
+    host.log().ReleaseLog();
+    if (host.log().flushed() < host.replica().chosen()) ++flushing;
   });
   return flushing;
 }
 
 std::size_t CountStalled(Worker& worker) {
   std::size_t stalled = 0;
-  worker.ForEach([&stalled](ShardHost& host) {
-    if (IsUnreplicated(host) && host.engine().Stalled()) ++stalled;
+  worker.replicas().ForEachHost([&stalled](ReplicaHost& host) {
+    if (IsUnreplicated(host) && host.rows().Stalled()) ++stalled;
   });
   return stalled;
 }
@@ -86,8 +87,8 @@ bool LogRelief::RelieveUnderPressure(store::Disk& disk) {
   node_->PostToWorkers([&disk, ask](Worker& worker) {
     worker.space_gate().Refresh(disk);
     if (!ask) return;
-    worker.ForEach([&disk](ShardHost& host) {
-      if (&host.disk() == &disk) host.ReleaseLog();
+    worker.replicas().ForEachHost([&disk](ReplicaHost& host) {
+      if (&host.disk() == &disk) host.log().ReleaseLog();
     });
   });
   return true;
@@ -99,7 +100,7 @@ bool LogRelief::Relieve(store::Disk& disk) {
   SOMETIMES(log_of_a_disk_relieved);
   Worker& worker = node_->WorkerOf(pin->shard);
   worker.executor().Post([&worker, key = *pin] {
-    if (const auto host = worker.Find(key)) host->ReleaseLog();
+    if (const auto host = worker.replicas().FindHost(key)) host->log().ReleaseLog();
   });
   Asked& asked = asked_[&disk];
   const Instant now = node_->control_executor().Now();

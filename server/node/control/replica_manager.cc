@@ -66,14 +66,14 @@ void ReplicaManager::Open(const Resident& resident, std::shared_ptr<SpacePromise
   };
   worker.executor().Post([&worker, disk, shell = resident.shell, room = std::move(room),
                           received = std::move(received), opened = std::move(opened)]() mutable {
-    worker.OpenReplica(*disk, shell.key, shell.genesis, std::move(room), std::move(received),
-                       std::move(opened));
+    worker.replicas().Open(*disk, shell.key, shell.genesis, std::move(room), std::move(received),
+                           std::move(opened));
   });
 }
 
 void ReplicaManager::Suspend(ReplicaKey key) {
   Worker& worker = node_->WorkerOf(key.shard);
-  worker.executor().Post([&worker, key] { worker.CloseReplica(key); });
+  worker.executor().Post([&worker, key] { worker.replicas().Close(key); });
 }
 
 void ReplicaManager::Resume(ReplicaKey key) {
@@ -140,7 +140,7 @@ void ReplicaManager::OnBuried(const DestroyReplica& destroy, Catalog* home, RpcR
   if (!home) return done({});
   Worker& worker = node_->WorkerOf(destroy.key.shard);
   worker.executor().Post([this, &worker, home, destroy, done = std::move(done)] {
-    if (!worker.RetireReplica(destroy.key)) return EraseData(*home, destroy, done);
+    if (!worker.replicas().Retire(destroy.key)) return EraseData(*home, destroy, done);
     // The move must not wait for read snapshots.
     SOMETIMES(view_outlives_its_replica);
     node_->control_executor().Post([this, home, destroy, done] {
@@ -252,7 +252,7 @@ void ReplicaManager::Reopen(store::Disk& disk, ReplicaKey key,
   // It must not open after its burial, but the burial may still fail.
   if (catalogs_.Changing(key)) return ReopenLater(disk, key, BeingChanged());
   Worker& worker = node_->WorkerOf(key.shard);
-  worker.executor().Post([&worker, key] { worker.CloseHost(key); });
+  worker.executor().Post([&worker, key] { worker.replicas().CloseHost(key); });
   auto done = [this, &disk, key](const Status& opened) {
     if (opened || node_->stopping) return;
     const Errc code = opened.error().code();

@@ -1,6 +1,6 @@
 // S3: a pass proposes one batch per shard and applies a backlog in slices. It applies without that
 // bound in the placement group, for recovered slots, at a change of leader or membership, before a
-// snapshot, and when the backlog exceeds 8 MiB. Two more kinds of work are not counted: matching
+// transfer, and when the backlog exceeds 8 MiB. Two more kinds of work are not counted: matching
 // new events to waiting watches, and skipping locked keys or deleted index entries during expiry.
 #include "server/node/replica/replica_driver.h"
 
@@ -8,11 +8,11 @@
 #include <utility>
 
 #include "kv/base/check.h"
-#include "server/node/replica/shard_host.h"
+#include "server/node/replica/replica_host.h"
 
 namespace decree::node {
 
-void ReplicaDriver::Mark(std::weak_ptr<ShardHost> host) {
+void ReplicaDriver::Mark(std::weak_ptr<ReplicaHost> host) {
   if (marked_.empty() && driving_.empty()) SchedulePass();
   marked_.push_back(std::move(host));
 }
@@ -21,17 +21,17 @@ void ReplicaDriver::SchedulePass() {
   executor_.PostLast(scope_.Guard([this] { Pass(); }));
 }
 
-void ReplicaDriver::Append(ShardHost& host, consensus::Persist&& record,
+void ReplicaDriver::Append(ReplicaHost& host, consensus::Persist&& record,
                            std::vector<consensus::Outgoing>&& after) {
   DECREE_CHECK(!driving_.empty());
   store::Log* const log = &host.disk().log();
   auto batch = std::ranges::find(log_batches_, log, &LogBatch::log);
   if (batch == log_batches_.end()) {
-    batch = log_batches_.insert(batch, {log, host.disk_health().syncs.Begin(), {}, {}});
+    batch = log_batches_.insert(batch, {log, host.context().disk_health().syncs.Begin(), {}, {}});
     batch->entries.reserve(driving_.size());
     batch->waiters.reserve(driving_.size());
   }
-  batch->waiters.push_back({host.weak_from_this(), {record.id, std::move(after)}});
+  batch->waiters.push_back({host.self(), {record.id, std::move(after)}});
   batch->entries.push_back({host.key(), std::move(record)});
 }
 
@@ -40,8 +40,8 @@ void ReplicaDriver::Pass() {
   DECREE_CHECK(driving_.empty() && log_batches_.empty());
   driving_.swap(marked_);
   outbox_.reserve(2 * driving_.size());
-  for (const std::weak_ptr<ShardHost>& marked : driving_) {
-    const std::shared_ptr<ShardHost> host = marked.lock();
+  for (const std::weak_ptr<ReplicaHost>& marked : driving_) {
+    const std::shared_ptr<ReplicaHost> host = marked.lock();
     if (!host || host->closed()) continue;
     NoteChanged(*host);
     host->Drive();
@@ -59,7 +59,7 @@ void ReplicaDriver::Write(LogBatch& batch) {
     pending.reset();
     executor->Post([waiters = std::move(waiters), status = std::move(status)]() mutable {
       for (Waiter& waiter : waiters) {
-        const std::shared_ptr<ShardHost> host = waiter.host.lock();
+        const std::shared_ptr<ReplicaHost> host = waiter.host.lock();
         if (host && !host->closed()) host->OnPersisted(std::move(waiter.record), status);
       }
     });
@@ -67,7 +67,7 @@ void ReplicaDriver::Write(LogBatch& batch) {
   batch.log->AppendAll(std::move(batch.entries), std::move(report));
 }
 
-void ReplicaDriver::NoteChanged(ShardHost& host) {
+void ReplicaDriver::NoteChanged(ReplicaHost& host) {
   if (std::exchange(host.last_report(), report_) != report_) changed_.push_back(host.key());
 }
 

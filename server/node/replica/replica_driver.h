@@ -15,7 +15,7 @@
 
 namespace decree::node {
 
-class ShardHost;
+class ReplicaHost;
 
 struct LoggedRecord {
   consensus::PersistId id = 0;
@@ -27,13 +27,13 @@ class HostOwner {
  public:
   virtual void Send(std::vector<consensus::Envelope> envelopes) = 0;
   // Leadership, epoch or (placement) applied state changed.
-  virtual void HostChanged(ShardHost& host) = 0;
-  // The host has closed, and must be opened again over the rows of a snapshot.
-  virtual void ReplaceRows(ShardHost& host, std::unique_ptr<store::Staging> rows) = 0;
+  virtual void HostChanged(ReplicaHost& host) = 0;
+  // The host has closed, and must be opened again over the rows of a transfer.
+  virtual void ReplaceRows(ReplicaHost& host, std::unique_ptr<store::Staging> rows) = 0;
   // A file of the host's rows is unreadable. The host goes on.
-  virtual void HostDamaged(ShardHost& host, const Error& error) = 0;
+  virtual void HostDamaged(ReplicaHost& host, const Error& error) = 0;
   // The host has stopped on a storage error.
-  virtual void HostFailed(ShardHost& host, const Error& error) = 0;
+  virtual void HostFailed(ReplicaHost& host, const Error& error) = 0;
 
  protected:
   ~HostOwner() = default;
@@ -45,21 +45,21 @@ class ReplicaDriver {
 
   HostOwner& owner() const { return owner_; }
 
-  // The next pass calls ShardHost::Drive. A host that marks itself during a pass is driven again
+  // The next pass calls ReplicaHost::Drive. A host that marks itself during a pass is driven again
   // once the messages of that pass have left.
-  void Mark(std::weak_ptr<ShardHost> host);
+  void Mark(std::weak_ptr<ReplicaHost> host);
   // These two only within a pass.
   void Send(consensus::Envelope&& envelope) { outbox_.push_back(std::move(envelope)); }
-  void Append(ShardHost& host, consensus::Persist&& record,
+  void Append(ReplicaHost& host, consensus::Persist&& record,
               std::vector<consensus::Outgoing>&& after);
 
-  void NoteChanged(ShardHost& host);
+  void NoteChanged(ReplicaHost& host);
   // The replicas that were driven or noted since the last call, in no particular order.
   std::vector<ReplicaKey> TakeChanged();
 
  private:
   struct Waiter {
-    std::weak_ptr<ShardHost> host;
+    std::weak_ptr<ReplicaHost> host;
     LoggedRecord record;
   };
   struct LogBatch {
@@ -75,8 +75,8 @@ class ReplicaDriver {
 
   Executor& executor_;
   HostOwner& owner_;
-  std::vector<std::weak_ptr<ShardHost>> marked_;
-  std::vector<std::weak_ptr<ShardHost>> driving_;  // empty outside a pass
+  std::vector<std::weak_ptr<ReplicaHost>> marked_;
+  std::vector<std::weak_ptr<ReplicaHost>> driving_;  // empty outside a pass
   std::vector<consensus::Envelope> outbox_;
   std::vector<LogBatch> log_batches_;
   std::vector<ReplicaKey> changed_;

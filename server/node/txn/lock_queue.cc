@@ -53,7 +53,7 @@ bool LockQueue::Waiter::MayWait() {
 
 void LockQueue::Write(PendingWrite&& write) {
   if (idle() || replica_.role() != consensus::Role::kLeader) return writes_.Write(std::move(write));
-  const bool blocked = kv_->transactions().locks().Blocks(*write.command, kv_->facts().time_ms);
+  const bool blocked = kv_.transactions().locks().Blocks(*write.command, kv_.facts().time_ms);
   // A prepare must not take a lock for which an older request is waiting.
   const bool overtakes = !waiters_.empty() && PrepareIn(StepOf(*write.command)) != nullptr;
   blocked || overtakes ? Retry(std::move(write)) : writes_.Write(std::move(write));
@@ -83,7 +83,7 @@ void LockQueue::Retry(PendingWrite&& write) {
 
 bool LockQueue::BlocksRead(const txn::AccessSet& access) const {
   if (DECREE_BUG(READ_IGNORES_LOCKS)) return false;
-  return !kv_->transactions().locks().Blockers(access, kv_->facts().time_ms).empty();
+  return !kv_.transactions().locks().Blockers(access, kv_.facts().time_ms).empty();
 }
 
 void LockQueue::WaitToRead(txn::AccessSet access, Duration timeout,
@@ -111,7 +111,7 @@ txn::Age LockQueue::AgeOf(const Waiter& waiter) {
 }
 
 std::uint32_t LockQueue::UsagePercent() const {
-  return store::Quota{kv_->quotas().scale * kMaxLockWaiters}.Percent(waiters_.size());
+  return store::Quota{kv_.quotas().scale * kMaxLockWaiters}.Percent(waiters_.size());
 }
 
 void LockQueue::Add(txn::Age age, Waiter waiter) {
@@ -144,7 +144,7 @@ void LockQueue::SchedulePass() {
 void LockQueue::Pass() {
   if (!std::exchange(pass_scheduled_, false)) return;
   const Instant now = context_.Now();
-  const txn::LockTable& locks = kv_->transactions().locks();
+  const txn::LockTable& locks = kv_.transactions().locks();
   txn::WaitOrder order(locks, writes_.clock().Time());
   std::vector<Place> proceeding;
   std::vector<Place> locking;

@@ -16,9 +16,8 @@ namespace decree::node {
 
 class LockQueue {
  public:
-  // `kv` is null in the placement group, which has no locks.
   LockQueue(const ReplicaContext& context, HostLoop& loop, const consensus::Replica& replica,
-            const store::KvMachine* kv, WritePipeline& writes, TransactionRecovery& recovery)
+            const store::KvMachine& kv, WritePipeline& writes, TransactionRecovery& recovery)
       : context_(context),
         loop_(loop),
         replica_(replica),
@@ -27,9 +26,7 @@ class LockQueue {
         recovery_(recovery) {}
 
   // If true, no request has to wait.
-  bool idle() const {
-    return kv_ == nullptr || (kv_->transactions().locks().empty() && waiters_.empty());
-  }
+  bool idle() const { return kv_.transactions().locks().empty() && waiters_.empty(); }
   // Passes the write to the pipeline, now or after its keys are released.
   void Write(PendingWrite&& write);
   // For a write that met a lock when it was applied.
@@ -73,7 +70,7 @@ class LockQueue {
   const ReplicaContext& context_;
   HostLoop& loop_;
   const consensus::Replica& replica_;
-  const store::KvMachine* const kv_;
+  const store::KvMachine& kv_;
   WritePipeline& writes_;
   TransactionRecovery& recovery_;
 

@@ -39,7 +39,7 @@ void TransactionRecovery::End(ShardId home, txn::AttemptId id) {
 
 void TransactionRecovery::QueryOverdueIntents(WallMs now) {
   std::vector<txn::Attempt> overdue;
-  for (const auto& [id, intent] : kv_->transactions().locks().intents()) {
+  for (const auto& [id, intent] : kv_.transactions().locks().intents()) {
     if (intent.IsOverdue(now)) overdue.push_back(intent.attempt);
   }
   for (const txn::Attempt& attempt : overdue) {
@@ -69,11 +69,11 @@ void TransactionRecovery::Query(const txn::Attempt& attempt) {
 }
 
 void TransactionRecovery::OnResolved(txn::AttemptId id) {
-  if (HasWork() && kv_->transactions().home.decisions().contains(id)) resolved_.insert(id);
+  if (HasWork() && kv_.transactions().home.decisions().contains(id)) resolved_.insert(id);
 }
 
 void TransactionRecovery::CleanUpDecisions(WallMs now) {
-  const auto& decisions = kv_->transactions().home.decisions();
+  const auto& decisions = kv_.transactions().home.decisions();
   std::erase_if(resolved_, [&](const txn::AttemptId& id) { return !decisions.contains(id); });
   txn::Forget forget;
   for (const auto& [id, decision] : decisions) {

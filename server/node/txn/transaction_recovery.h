@@ -16,11 +16,11 @@ namespace decree::node {
 
 class TransactionRecovery {
  public:
-  // `kv` is null in the placement group, which has no transactions.
   TransactionRecovery(const ReplicaContext& context, const consensus::Replica& replica,
-                      const store::KvMachine* kv, WritePipeline& writes)
+                      const store::KvMachine& kv, WritePipeline& writes)
       : context_(context), replica_(replica), kv_(kv), writes_(writes) {}
 
+  const ReplicaContext& context() const { return context_; }
   // Has the home abort the attempt unless it is decided, then resolves the intent accordingly.
   void Query(const txn::Attempt& attempt);
   // All participants have resolved this commit, so its record may go at its deadline.
@@ -31,9 +31,7 @@ class TransactionRecovery {
   Instant deadline() const { return HasWork() ? next_run_ : kNever; }
 
  private:
-  bool HasWork() const {
-    return kv_ != nullptr && !kv_->transactions().empty() && replica_.ReadyLeader();
-  }
+  bool HasWork() const { return !kv_.transactions().empty() && replica_.ReadyLeader(); }
   bool Begin(ShardId home, txn::AttemptId id);  // false: it is in progress, or too many are
   void End(ShardId home, txn::AttemptId id);
   void QueryOverdueIntents(WallMs now);
@@ -43,7 +41,7 @@ class TransactionRecovery {
 
   const ReplicaContext& context_;
   const consensus::Replica& replica_;
-  const store::KvMachine* const kv_;
+  const store::KvMachine& kv_;
   WritePipeline& writes_;
 
   // By home, so that one without a quorum does not hold up the others.

@@ -9,7 +9,6 @@
 #include "kv/api/no_space.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
-#include "server/node/worker/worker.h"
 
 namespace decree::node {
 namespace {
@@ -49,7 +48,7 @@ txn::Answer DecideAnswer(const RpcResponse& response) {
 
 }  // namespace
 
-void CoordinatorService::Start(ShardHost& home, Duration timeout, PendingWrite&& write) {
+void CoordinatorService::Start(ReplicaHost& home, Duration timeout, PendingWrite&& write) {
   if (home.replica().role() != consensus::Role::kLeader) return write.reply.Send(home.Redirect());
   const ShardId shard = home.key().shard;
   const CommandView& batch = *write.command;
@@ -61,8 +60,8 @@ void CoordinatorService::Start(ShardHost& home, Duration timeout, PendingWrite&&
   // The client and the replica agree on the home's range, but this worker may know an earlier or a
   // later one.
   Router& router = worker_.router();
-  router.OfferSplit({shard, home.depth()}, home.replica().config().epoch);
-  if (router.ranges()->DepthOf(shard) != home.depth()) {
+  router.OfferSplit({shard, home.context().depth()}, home.replica().config().epoch);
+  if (router.ranges()->DepthOf(shard) != home.context().depth()) {
     return write.reply.Send(ResponseOf(shard, Error(Errc::kUnavailable, "the shard has split")));
   }
   const std::size_t bytes = txn::DividedSize(batch, *router.ranges());
@@ -108,12 +107,12 @@ void CoordinatorService::BeginAttempt(Id id) {
   if (found == transactions_.end()) return;
   Transaction& transaction = found->second;
   const ShardId shard = transaction.coordinator.home();
-  const auto home = worker_.FindShard(shard);
-  if (!home || home->replica().role() != consensus::Role::kLeader) {
+  const auto home = homes_.Find(shard);
+  if (!home || !home->context().is_leader()) {
     Reply(transaction, ResponseOf(shard, Error(Errc::kNotLeader)));
     return Remove(id);
   }
-  if (home->depth() != transaction.coordinator.home_depth() ||
+  if (home->context().depth() != transaction.coordinator.home_depth() ||
       !transaction.coordinator.Follow(*worker_.router().ranges())) {
     Reply(transaction, ResponseOf(shard, Error(Errc::kStaleMap)));
     return Remove(id);
@@ -134,7 +133,7 @@ void CoordinatorService::BeginAttempt(Id id) {
   const std::uint64_t lifetime_ms = WholeMs(transaction.lifetime);
   const txn::Attempt attempt{{executor.RandomWord(), executor.RandomWord()},
                              shard,
-                             home->Time() + lifetime_ms,
+                             home->host().clock().Time() + lifetime_ms,
                              lifetime_ms,
                              transaction.age};
   txn::Output output = transaction.coordinator.Begin(attempt);
@@ -211,7 +210,7 @@ void CoordinatorService::CarryOut(Id id, txn::Output output) {
     Send(std::move(call), kResolveTimeout, [](const txn::Answer&, RefusalCause) {});
   }
   if (output.resolved) {
-    if (const auto home = worker_.FindShard(shard)) home->OnResolved(*output.resolved);
+    if (const auto home = recoveries_.Find(shard)) home->OnResolved(*output.resolved);
   }
   if (const std::optional<txn::Answer>& answer = output.answer) {
     const std::size_t reserved = std::exchange(transaction.answer_bytes, 0);
@@ -266,7 +265,7 @@ void CoordinatorService::ProposeDecide(txn::Call call, Duration timeout, Done do
     executor.Post([done = std::move(done), answer = DecideAnswer(response),
                    cause = response.info->cause]() mutable { done(std::move(answer), cause); });
   };
-  const auto home = worker_.FindShard(call.shard);
+  const auto home = homes_.Find(call.shard);
   if (!home) return reply({.code = Errc::kNotLeader});
   admission_.Write(
       *home, kResolveTimeout,
@@ -311,11 +310,12 @@ bool CoordinatorService::BeginAttemptLater(Id id) {
 }
 
 RpcResponse CoordinatorService::ResponseOf(ShardId home, const txn::Answer& answer) const {
-  const auto host = worker_.FindShard(home);
-  RpcResponse response = host ? host->Refusal() : RpcResponse{.code = Errc::kStaleMap};
+  const auto replica = homes_.Find(home);
+  RpcResponse response =
+      replica ? replica->context().Refusal() : RpcResponse{.code = Errc::kStaleMap};
   if (!answer && answer.error() == Errc::kNotLeader) return response;
-  if (!answer && answer.error() == Errc::kStaleMap && host && host->depth() != 0) {
-    return host->SplitRefusal();
+  if (!answer && answer.error() == Errc::kStaleMap && replica && replica->context().depth() != 0) {
+    return replica->context().SplitRefusal();
   }
   response.code = answer ? Errc::kOk : answer.error().code();
   response.detail = answer ? "" : answer.error().detail();

@@ -14,23 +14,24 @@
 
 #include "kv/base/scope.h"
 #include "kv/txn/coordinator.h"
-#include "server/node/replica/write/pending_write.h"
+#include "server/node/txn/transaction_recovery.h"
+#include "server/node/worker/write_admission.h"
 
 namespace decree::node {
 
-class ShardHost;
-class Worker;
-class WriteAdmission;
-
 class CoordinatorService {
  public:
-  CoordinatorService(Worker& worker, WriteAdmission& admission)
-      : worker_(worker), admission_(admission) {}
+  CoordinatorService(WorkerEnv& worker, WriteAdmission& admission, ShardTable<ShardReplica> homes,
+                     ShardTable<TransactionRecovery> recoveries)
+      : worker_(worker),
+        admission_(admission),
+        homes_(std::move(homes)),
+        recoveries_(std::move(recoveries)) {}
   CoordinatorService(const CoordinatorService&) = delete;
   CoordinatorService& operator=(const CoordinatorService&) = delete;
 
   // `write` is a kCrossShardBatch within the limits. `timeout` is the client's.
-  void Start(ShardHost& home, Duration timeout, PendingWrite&& write);
+  void Start(ReplicaHost& home, Duration timeout, PendingWrite&& write);
   // Answers all batches. Their participants recover without the coordinator.
   void Close();
 
@@ -81,8 +82,10 @@ class CoordinatorService {
   void Reply(Transaction& transaction, const RpcResponse& response);
   void Remove(Id id);
 
-  Worker& worker_;
+  WorkerEnv& worker_;
   WriteAdmission& admission_;
+  const ShardTable<ShardReplica> homes_;
+  const ShardTable<TransactionRecovery> recoveries_;
   std::map<Id, Transaction> transactions_;
   std::map<Sequence, Id> by_sequence_;  // of those that are not answered
   std::map<ShardId, Unresponsive> unresponsive_;

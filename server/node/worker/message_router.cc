@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "kv/base/mark.h"
-#include "server/node/worker/node_shared.h"
 
 namespace decree::node {
 namespace {
@@ -24,10 +23,10 @@ void MessageRouter::Deliver(std::vector<consensus::Envelope> envelopes) {
 void MessageRouter::Receive(std::vector<consensus::Envelope>&& envelopes) {
   for (consensus::Envelope& envelope : envelopes) {
     // Messages never create replicas: one for an unknown or removed id is dropped.
-    const auto host = worker_.Find({envelope.shard, envelope.to.id});
+    const auto host = replicas_.FindHost({envelope.shard, envelope.to.id});
     if (!host) SOMETIMES(message_for_an_unknown_replica);
     if (!host) PassToTwin(envelope);
-    if (!host || !worker_.space_gate().AdmitReplication(*host, envelope.message)) continue;
+    if (!host || !space_gate_.AdmitReplication(*host, envelope.message)) continue;
     host->Receive(std::move(envelope));
   }
 }
@@ -37,20 +36,22 @@ void MessageRouter::PassToTwin(const consensus::Envelope& envelope) {
   const auto& ranges = worker_.router().ranges();
   if (!ranges || envelope.shard == kPlacementShard || worker_.format_level() < kFormatLevel3)
     return;
-  std::map<Worker*, std::vector<ShardId>> children;  // any id that a split of the shard can create
+  // Any id that a split of the shard can create, by worker.
+  std::map<std::size_t, std::vector<ShardId>> children;
   for (std::uint32_t bit = ranges->roots(); bit < kMaxShards; bit *= 2) {
     const ShardId child{envelope.shard.value + bit};
-    if (bit > envelope.shard.value) children[&node_.WorkerOf(child)].push_back(child);
+    if (bit > envelope.shard.value) children[worker_.IndexOfWorker(child)].push_back(child);
   }
-  for (auto& [worker, ids] : children) {
-    Task pass = [to = worker, ids = std::move(ids), envelope = envelope]() mutable {
+  for (auto& [index, ids] : children) {
+    MessageRouter* const to = &routers_(index);
+    Task pass = [to, ids = std::move(ids), envelope = envelope]() mutable {
       for (const ShardId child : ids) {
-        const auto twin = to->Find({child, envelope.to.id});
-        if (!twin || !to->space_gate().AdmitReplication(*twin, envelope.message)) continue;
+        const auto twin = to->replicas_.FindHost({child, envelope.to.id});
+        if (!twin || !to->space_gate_.AdmitReplication(*twin, envelope.message)) continue;
         twin->Receive(consensus::Envelope(envelope));
       }
     };
-    worker == &worker_ ? pass() : worker->executor().Post(std::move(pass));
+    to == this ? pass() : to->worker_.executor().Post(std::move(pass));
   }
 }
 
@@ -58,8 +59,8 @@ void MessageRouter::Send(std::vector<consensus::Envelope> envelopes) {
   if (worker_.closed()) return;
   std::erase_if(envelopes, [this](const consensus::Envelope& envelope) {
     if (!std::holds_alternative<consensus::Learn>(envelope.message)) return false;
-    const auto host = worker_.Find({envelope.shard, envelope.from.id});
-    return host && !worker_.space_gate().MayAskForLog(*host);
+    const auto host = replicas_.FindHost({envelope.shard, envelope.from.id});
+    return host && !space_gate_.MayAskForLog(*host);
   });
   const auto stays = [here = worker_.node()](const auto& envelope) {
     return envelope.to.node == here;
@@ -67,17 +68,17 @@ void MessageRouter::Send(std::vector<consensus::Envelope> envelopes) {
   std::vector<consensus::Envelope> local;
   std::ranges::copy_if(envelopes, std::back_inserter(local), stays);
   std::erase_if(envelopes, stays);
-  if (!envelopes.empty()) node_.transport->Send(std::move(envelopes));
+  if (!envelopes.empty()) worker_.resources().transport->Send(std::move(envelopes));
   // A twin may live on another worker than its parent.
   for (consensus::Envelope& envelope : local) {
-    node_.WorkerOf(envelope.shard).messages().Deliver({std::move(envelope)});
+    routers_(worker_.IndexOfWorker(envelope.shard)).Deliver({std::move(envelope)});
   }
 }
 
 // All at once, their elections would keep each other from being held in time.
 void MessageRouter::WakeSleepersOf(NodeId leader) {
   std::vector<ReplicaKey> sleepers;
-  worker_.ForEach([&](const ShardHost& host) {
+  replicas_.ForEachHost([&](const ReplicaHost& host) {
     const auto known = host.replica().leader();
     if (!host.replica().asleep() || !known || known->node != leader) return;
     if (waking_.insert(host.key()).second) sleepers.push_back(host.key());
@@ -90,7 +91,7 @@ void MessageRouter::WakeSleepersOf(NodeId leader) {
     worker_.executor().RunAt(worker_.executor().Now() + Duration(static_cast<std::int64_t>(word)),
                              [this, key] {
                                waking_.erase(key);
-                               if (const auto host = worker_.Find(key)) host->WakeUp();
+                               if (const auto host = replicas_.FindHost(key)) host->WakeUp();
                              });
   }
 }

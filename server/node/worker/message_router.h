@@ -2,20 +2,28 @@
 // thread, and the other methods only on that worker.
 #pragma once
 
+#include <functional>
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "consensus/messages.h"
 #include "kv/base/ids.h"
+#include "server/node/worker/replica_table.h"
+#include "server/node/worker/space_gate.h"
 
 namespace decree::node {
 
-struct NodeShared;
-class Worker;
-
 class MessageRouter {
  public:
-  MessageRouter(NodeShared& node, Worker& worker) : node_(node), worker_(worker) {}
+  using Routers = std::function<MessageRouter&(std::size_t)>;  // of each worker
+
+  MessageRouter(WorkerEnv& worker, const ReplicaTable& replicas, SpaceGate& space_gate,
+                Routers routers)
+      : worker_(worker),
+        replicas_(replicas),
+        space_gate_(space_gate),
+        routers_(std::move(routers)) {}
 
   // The messages must be for shards of this worker.
   void Deliver(std::vector<consensus::Envelope> envelopes);
@@ -27,8 +35,10 @@ class MessageRouter {
   void Receive(std::vector<consensus::Envelope>&& envelopes);
   void PassToTwin(const consensus::Envelope& envelope);
 
-  NodeShared& node_;
-  Worker& worker_;
+  WorkerEnv& worker_;
+  const ReplicaTable& replicas_;
+  SpaceGate& space_gate_;
+  const Routers routers_;
   std::set<ReplicaKey> waking_;  // that WakeSleepersOf has not woken yet
 };
 

@@ -7,8 +7,6 @@
 #include "kv/api/limits.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
-#include "server/node/worker/depth_check.h"
-#include "server/node/worker/node_shared.h"
 #include "server/node/worker/scan_merge.h"
 
 namespace decree::node {
@@ -19,13 +17,25 @@ namespace {
 constexpr std::size_t kCountedRowsPerRequest = std::size_t{1} << 17;
 constexpr std::size_t kCountedBytesPerRequest = std::size_t{32} << 20;
 
-// Lives on the worker of the first shard; only ScanOnWorker runs elsewhere.
-class NodeScan : public std::enable_shared_from_this<NodeScan> {
+Result<ScanShardsRequest> ParseScanShards(const RpcRequest& request) {
+  Result<ScanShardsRequest> scan = DecodeRequest<Method::kScanShards>(request);
+  if (!scan) return Error(Errc::kInvalidArgument, "malformed request body");
+  if (const Status limits = CheckLimits(*scan); !limits) return limits.error();
+  if (scan->shards.front().shard == request.shard) return scan;
+  return Error(Errc::kInvalidArgument,
+               "the first shard of a scan must be the requested shard " + ToString(request.shard));
+}
+
+}  // namespace
+
+// Lives on the worker of the first shard.
+class ScanService::NodeScan : public std::enable_shared_from_this<NodeScan> {
  public:
-  NodeScan(NodeShared& node, ScanShardsRequest request, std::uint64_t snapshot, RpcReply reply)
-      : node_(node),
+  NodeScan(const ScanService& service, ScanShardsRequest request, std::uint64_t snapshot,
+           RpcReply reply)
+      : service_(service),
         snapshot_(snapshot),
-        home_(node.WorkerOf(request.shards.front().shard)),
+        home_(service.worker_),
         request_(std::move(request)),
         merge_(request_),
         reply_(std::move(reply)) {}
@@ -69,35 +79,19 @@ class NodeScan : public std::enable_shared_from_this<NodeScan> {
     RpcReply done = [self, index, page = scan.page](RpcResponse response) {
       self->OnPage(index, std::move(response), *page);
     };
-    Worker& worker = node_.WorkerOf(position.shard);
+    WorkerEnv& worker = home_.WorkerOf(position.shard);
     if (&worker == &home_) {
       scan.cut = {self, &merge_.end()};
-      return ScanOnWorker(worker, shard, snapshot_, std::move(scan), std::move(done));
+      return service_.ScanShard(shard, snapshot_, std::move(scan), std::move(done));
     }
     scan.cut = std::make_shared<const std::string>(merge_.end());
     RpcReply post = [home = &home_.executor(), done = std::move(done)](RpcResponse response) {
       home->Post([done, response = std::move(response)] { done(response); });
     };
-    worker.executor().Post([&worker, shard, snapshot = snapshot_, scan = std::move(scan),
-                            post = std::move(post)]() mutable {
-      ScanOnWorker(worker, shard, snapshot, std::move(scan), std::move(post));
+    worker.executor().Post([&service = service_, shard, snapshot = snapshot_,
+                            scan = std::move(scan), post = std::move(post)]() mutable {
+      service.ScanShard(shard, snapshot, std::move(scan), std::move(post));
     });
-  }
-
-  static void ScanOnWorker(Worker& worker, ShardAtDepth shard, std::uint64_t snapshot,
-                           ShardScan&& scan, RpcReply&& reply) {
-    if (snapshot != 0) {
-      auto view = worker.views().Find(snapshot, shard.id, reply);
-      if (view) worker.views().Execute(std::move(view), scan, std::move(reply));
-      return;
-    }
-    if (const auto host = worker.FindShard(shard.id)) {
-      if (auto refusal = CheckDepth(*host, shard.depth)) return reply(*std::move(refusal));
-      return host->Scan(std::move(scan), std::move(reply));
-    }
-    RpcResponse absent;
-    absent.code = Errc::kStaleMap;
-    reply(std::move(absent));
   }
 
   void OnPage(std::size_t index, RpcResponse response, ShardPage& read) {
@@ -127,9 +121,9 @@ class NodeScan : public std::enable_shared_from_this<NodeScan> {
     std::exchange(reply_, nullptr)(std::move(response_));
   }
 
-  NodeShared& node_;
+  const ScanService& service_;
   const std::uint64_t snapshot_;  // 0: the present rows
-  Worker& home_;
+  WorkerEnv& home_;
   const ScanShardsRequest request_;
   ScanMerge merge_;
   std::size_t pending_ = 0;
@@ -137,21 +131,21 @@ class NodeScan : public std::enable_shared_from_this<NodeScan> {
   RpcReply reply_;        // null once it has run
 };
 
-Result<ScanShardsRequest> ParseScanShards(const RpcRequest& request) {
-  Result<ScanShardsRequest> scan = DecodeRequest<Method::kScanShards>(request);
-  if (!scan) return Error(Errc::kInvalidArgument, "malformed request body");
-  if (const Status limits = CheckLimits(*scan); !limits) return limits.error();
-  if (scan->shards.front().shard == request.shard) return scan;
-  return Error(Errc::kInvalidArgument,
-               "the first shard of a scan must be the requested shard " + ToString(request.shard));
+void ScanService::ScanShard(ShardAtDepth shard, std::uint64_t snapshot, ShardScan&& scan,
+                            RpcReply&& reply) const {
+  if (snapshot != 0) {
+    ViewReader& views = views_(shard.id);
+    auto view = views.Find(snapshot, shard.id, reply);
+    if (view) views.Execute(std::move(view), scan, std::move(reply));
+  } else if (const auto reads = reads_.FindFor(shard, reply)) {
+    reads->Scan(std::move(scan), std::move(reply));
+  }
 }
 
-}  // namespace
-
-void ScanShards(NodeShared& node, const RpcRequest& request, RpcReply reply) {
+void ScanService::Handle(const RpcRequest& request, RpcReply reply) const {
   Result<ScanShardsRequest> scan = ParseScanShards(request);
   if (scan) {
-    return std::make_shared<NodeScan>(node, *std::move(scan), request.view->snapshot,
+    return std::make_shared<NodeScan>(*this, *std::move(scan), request.view->snapshot,
                                       std::move(reply))
         ->Start();
   }

@@ -4,13 +4,37 @@
 // if that key is among the first, one such shard at a time.
 #pragma once
 
+#include <functional>
+#include <utility>
+
 #include "kv/api/rpc.h"
+#include "server/node/replica/context/shard_table.h"
+#include "server/node/replica/context/worker_env.h"
+#include "server/node/replica/read/read_queue.h"
+#include "server/node/worker/view_reader.h"
 
 namespace decree::node {
 
-struct NodeShared;
+class ScanService {
+ public:
+  using ViewReaders = std::function<ViewReader&(ShardId)>;  // that of the shard's worker
 
-// Call on the worker of `request.shard`, where `reply` runs too.
-void ScanShards(NodeShared& node, const RpcRequest& request, RpcReply reply);
+  ScanService(WorkerEnv& worker, ShardTable<ReadQueue> reads, ViewReaders views)
+      : worker_(worker), reads_(std::move(reads)), views_(std::move(views)) {}
+
+  // Call it on the worker of `request.shard`, where `reply` runs too.
+  void Handle(const RpcRequest& request, RpcReply reply) const;
+
+ private:
+  class NodeScan;
+
+  // On the shard's worker. `snapshot` is 0 for the present rows.
+  void ScanShard(ShardAtDepth shard, std::uint64_t snapshot, ShardScan&& scan,
+                 RpcReply&& reply) const;
+
+  WorkerEnv& worker_;
+  const ShardTable<ReadQueue> reads_;
+  const ViewReaders views_;
+};
 
 }  // namespace decree::node

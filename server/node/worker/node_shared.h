@@ -14,17 +14,12 @@
 namespace decree::node {
 
 struct NodeShared : NodeResources {
-  Transport* transport = nullptr;
-  std::vector<store::Disk*> disks;
   std::vector<std::unique_ptr<Worker>> workers;
 
   // Written by the control plane, read by all.
-  std::atomic<std::uint64_t> cluster_id{0};
   std::atomic<bool> serving{false};
   std::atomic<bool> stopping{false};
-  std::atomic<bool> has_peers{false};
 
-  ClusterId cluster() const { return ClusterId{cluster_id.load(std::memory_order_acquire)}; }
   Worker& WorkerOf(ShardId shard) { return *workers[WorkerIndexOf(shard, workers.size())]; }
   // Any thread.
   void WakeSleepersOf(NodeId leader) const {

@@ -34,7 +34,7 @@ PlacementMachine::PlacementMachine(store::Engine& engine, store::MachineFacts fa
                                    rebalance::PlacementState state)
     : engine_(&engine), facts_(std::move(facts)), state_(std::move(state)) {}
 
-Result<std::unique_ptr<store::StateMachine>> PlacementMachine::Open(
+Result<std::unique_ptr<PlacementMachine>> PlacementMachine::Open(
     store::Engine& engine, const consensus::Config& genesis) {
   auto stored = store::ReadFacts(engine);
   if (!stored) return stored.error();
@@ -43,7 +43,7 @@ Result<std::unique_ptr<store::StateMachine>> PlacementMachine::Open(
   if (*stored) facts = **stored;
   auto state = LoadState(engine);
   if (!state) return state.error();
-  return std::unique_ptr<store::StateMachine>(
+  return std::unique_ptr<PlacementMachine>(
       new PlacementMachine(engine, std::move(facts), std::move(*state)));
 }
 

@@ -15,8 +15,8 @@ namespace decree::node {
 class PlacementMachine : public store::StateMachine {
  public:
   // Reads the rows; an empty engine starts from `genesis`. kCorruption if a row does not decode.
-  static Result<std::unique_ptr<store::StateMachine>> Open(store::Engine& engine,
-                                                           const consensus::Config& genesis);
+  static Result<std::unique_ptr<PlacementMachine>> Open(store::Engine& engine,
+                                                        const consensus::Config& genesis);
 
   Result<std::vector<store::AppliedSlot>> Apply(
       const std::vector<consensus::ChosenDecree>& decrees) override;

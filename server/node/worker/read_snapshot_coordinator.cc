@@ -7,7 +7,6 @@
 #include "kv/base/mark.h"
 #include "kv/routing/key_scan.h"
 #include "kv/routing/read_snapshots.h"
-#include "server/node/worker/node_shared.h"
 
 namespace decree::node {
 namespace {
@@ -26,8 +25,8 @@ SnapshotLease LeaseOf(const TakeReadSnapshot& request) {
 
 }  // namespace
 
-void ReadSnapshotCoordinator::Take(ShardHost& host, TakeReadSnapshot request, Duration timeout,
-                                   RpcReply reply) {
+void ReadSnapshotCoordinator::Take(ReplicaHost& host, ViewPinner& pinner, TakeReadSnapshot request,
+                                   Duration timeout, RpcReply reply) {
   const std::shared_ptr<const ShardRanges> ranges = worker_.router().ranges();
   if (!ranges || worker_.format_level() < kFormatLevel6) {
     return reply({Errc::kUnavailable, "this node has not reached format level 6 yet"});
@@ -35,14 +34,14 @@ void ReadSnapshotCoordinator::Take(ShardHost& host, TakeReadSnapshot request, Du
   const ShardId shard = host.key().shard;
   const bool has_tag = NamesOneShard(request.prefix);
   Status valid = CheckLimits(request);
-  const ShardRange range = RangeOf({shard, host.depth()}, ranges->roots());
+  const ShardRange range = RangeOf({shard, host.context().depth()}, ranges->roots());
   if (range.shard != shard || (has_tag ? !Owns(range, request.prefix) : shard != ShardId())) {
     valid = Error(Errc::kInvalidArgument, "the snapshot is not taken by shard " + ToString(shard));
   }
   if (valid) valid = node_.read_snapshots.Admit(LeaseOf(request));
   if (!valid) return reply(ResponseOf(valid.error()));
   if ((has_tag || range.depth == 0) && !request.backup) {
-    return TakeOfOneShard(host, request, std::move(reply));
+    return TakeOfOneShard(pinner, request, std::move(reply));
   }
   if (host.replica().role() != consensus::Role::kLeader) return reply(host.Redirect());
   const std::uint64_t call = request.call;
@@ -63,24 +62,23 @@ void ReadSnapshotCoordinator::Take(ShardHost& host, TakeReadSnapshot request, Du
   BeginAttemptAt(executor.Now());
 }
 
-void ReadSnapshotCoordinator::TakeOfOneShard(ShardHost& host, const TakeReadSnapshot& request,
+void ReadSnapshotCoordinator::TakeOfOneShard(ViewPinner& pinner, const TakeReadSnapshot& request,
                                              RpcReply reply) {
-  auto pin = [this, &host, lease = LeaseOf(request)](RpcReply&& to) mutable {
+  auto pin = [this, &pinner, lease = LeaseOf(request)](RpcReply&& to) mutable {
     ReadSnapshotId id{worker_.executor().RandomWord() | 1,
                       lease.prefix,
                       ShardRanges(worker_.router().ranges()->roots()),
                       {}};
-    id.ranges.Learn({host.key().shard, host.depth()});
+    id.ranges.Learn({pinner.context().key().shard, pinner.context().depth()});
     for (const ShardAtDepth shard : id.ranges.All()) id.SetHolder(shard.id, worker_.node());
     lease.number = id.number;
     const Instant now = worker_.executor().Now();
-    node_.read_snapshots.Pin(id.number, host.pinner().Pin(), nullptr, now);
+    node_.read_snapshots.Pin(id.number, pinner.Pin(), nullptr, now);
     const Status kept = node_.read_snapshots.Keep(id.number, {lease}, now).front();
-    Worker& keeper = node_.WorkerOf(ShardId());
-    keeper.executor().Post([&keeper] { keeper.snapshot_steps().ScheduleMaintenance(); });
+    on_pinned_();
     to(kept ? ResponseOf(id) : ResponseOf(kept.error()));
   };
-  host.pinner().WhenReadable(request.prefix, std::move(pin), std::move(reply));
+  pinner.WhenReadable(request.prefix, std::move(pin), std::move(reply));
 }
 
 void ReadSnapshotCoordinator::BeginAttemptAt(Instant when) {

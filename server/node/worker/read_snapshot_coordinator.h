@@ -9,19 +9,20 @@
 #include <vector>
 
 #include "kv/api/read_snapshot.h"
-#include "server/node/replica/shard_host.h"
+#include "server/node/replica/context/worker_env.h"
+#include "server/node/replica/read/view_pinner.h"
 #include "server/node/worker/read_snapshot_attempt.h"
 
 namespace decree::node {
 
-struct NodeShared;
-class Worker;
-
 class ReadSnapshotCoordinator {
  public:
-  ReadSnapshotCoordinator(NodeShared& node, Worker& worker) : node_(node), worker_(worker) {}
+  // `on_pinned` must have the node's ReadSnapshotParticipant schedule its maintenance.
+  ReadSnapshotCoordinator(WorkerEnv& worker, Task on_pinned)
+      : node_(worker.resources()), worker_(worker), on_pinned_(std::move(on_pinned)) {}
 
-  void Take(ShardHost& host, TakeReadSnapshot request, Duration timeout, RpcReply reply);
+  void Take(ReplicaHost& host, ViewPinner& pinner, TakeReadSnapshot request, Duration timeout,
+            RpcReply reply);
   void Close();
 
  private:
@@ -32,7 +33,7 @@ class ReadSnapshotCoordinator {
     Timer deadline;
   };
 
-  void TakeOfOneShard(ShardHost& host, const TakeReadSnapshot& request, RpcReply reply);
+  void TakeOfOneShard(ViewPinner& pinner, const TakeReadSnapshot& request, RpcReply reply);
   void BeginAttempt(Duration pause_limit);
   void OnAttempt(const std::vector<std::uint64_t>& calls, bool paused, Duration took,
                  const ReadSnapshotAttempt::Outcome& outcome);
@@ -40,8 +41,9 @@ class ReadSnapshotCoordinator {
   void Answer(std::uint64_t call, const Result<ReadSnapshotId>& snapshot);
   RpcResponse ResponseOf(const Result<ReadSnapshotId>& snapshot, Duration paused = {}) const;
 
-  NodeShared& node_;
-  Worker& worker_;
+  NodeResources& node_;
+  WorkerEnv& worker_;
+  const Task on_pinned_;
   std::map<std::uint64_t, Waiter> waiters_;       // by TakeReadSnapshot::call
   std::shared_ptr<ReadSnapshotAttempt> attempt_;  // the latest one
   bool active_ = false;                           // it runs, or the next one is scheduled

@@ -9,8 +9,6 @@
 #include "kv/api/split.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
-#include "server/node/worker/depth_check.h"
-#include "server/node/worker/node_shared.h"
 
 namespace decree::node {
 namespace {
@@ -31,14 +29,14 @@ StepAnswer AnswerOf(const RpcResponse& response) {
 
 }  // namespace
 
-// One step at all the replicas that it names. Only RunOn and what it calls run on other workers.
+// One step at all the replicas that it names. Only RunAt and what it calls run on other workers.
 class ReadSnapshotParticipant::Round : public std::enable_shared_from_this<Round> {
  public:
   using Done = std::function<void(ReadSnapshotStepResult)>;
 
-  Round(NodeShared& node, Executor& home, ReadSnapshotStep step, Done done)
-      : node_(node),
-        home_(home),
+  Round(WorkerEnv& home, const ShardTable<ViewPinner>& pinners, ReadSnapshotStep step, Done done)
+      : home_(home),
+        pinners_(pinners),
         step_(std::move(step)),
         result_{std::vector(step_.shards.size(), StepAnswer{.detail = "it did not get ready"})},
         missing_(step_.shards.size()),
@@ -48,13 +46,13 @@ class ReadSnapshotParticipant::Round : public std::enable_shared_from_this<Round
   void Start() {
     std::map<std::size_t, std::vector<std::size_t>> by_worker;
     for (std::size_t i = 0; i < step_.shards.size(); ++i) {
-      by_worker[WorkerIndexOf(step_.shards[i].shard, node_.workers.size())].push_back(i);
+      by_worker[home_.IndexOfWorker(step_.shards[i].shard)].push_back(i);
     }
     for (auto& [index, targets] : by_worker) {
-      Worker* const worker = node_.workers[index].get();
-      worker->executor().Post([self = shared_from_this(), worker, targets = std::move(targets)] {
-        for (const std::size_t target : targets) self->RunOn(*worker, target);
-      });
+      home_.worker(index).executor().Post(
+          [self = shared_from_this(), targets = std::move(targets)] {
+            for (const std::size_t target : targets) self->RunAt(target);
+          });
     }
   }
 
@@ -63,18 +61,19 @@ class ReadSnapshotParticipant::Round : public std::enable_shared_from_this<Round
   }
 
  private:
-  void RunOn(Worker& worker, std::size_t index) {
+  void RunAt(std::size_t index) {
     RpcReply reply = [self = shared_from_this(), index](const RpcResponse& response) {
-      self->home_.Post(
+      self->home_.executor().Post(
           [self, index, answer = AnswerOf(response)] { self->OnAnswer(index, answer); });
     };
     const StepTarget& target = step_.shards[index];
-    const auto host = target.shard == kPlacementShard ? nullptr : worker.FindShard(target.shard);
-    if (!host) return reply({Errc::kStaleMap, "the node has no replica of it"});
-    if (auto refusal = CheckDepth(*host, target.depth)) return reply(*std::move(refusal));
-    ViewPinner& pinner = host->pinner();
-    ViewPinner::Then then = [self = shared_from_this(), &worker, replica = host.get()](
-                                RpcReply&& to) { self->OnReady(worker, *replica, to); };
+    const auto found =
+        pinners_.FindFor({target.shard, target.depth}, reply, "the node has no replica of it");
+    if (!found) return;
+    ViewPinner& pinner = *found;
+    ViewPinner::Then then = [self = shared_from_this(), &pinner](RpcReply&& to) {
+      self->OnReady(pinner, to);
+    };
     switch (step_.kind) {
       case Kind::kPin:
         return pinner.WhenTimeIsCurrent(std::move(then), std::move(reply));
@@ -83,7 +82,6 @@ class ReadSnapshotParticipant::Round : public std::enable_shared_from_this<Round
       case Kind::kFreezeAndPin:
         return pinner.Freeze(std::move(then), std::move(reply));
       case Kind::kPinFollower:
-        if (host->damage().damaged()) return reply({Errc::kCorruption, "the replica is damaged"});
         return pinner.WhenApplied(target.slot, std::move(then), std::move(reply));
       default:
         DECREE_CHECK(step_.kind == Kind::kConfirm);
@@ -91,13 +89,13 @@ class ReadSnapshotParticipant::Round : public std::enable_shared_from_this<Round
     }
   }
 
-  void OnReady(Worker& worker, ShardHost& host, const RpcReply& reply) {
+  void OnReady(const ViewPinner& pinner, const RpcReply& reply) {
     if (step_.kind != Kind::kDrain && step_.kind != Kind::kConfirm && !ended_) {
-      auto cut = step_.with_cuts ? host.TakeCut(worker.backups().cut_memory()) : nullptr;
-      node_.read_snapshots.Pin(step_.attempt, host.pinner().Pin(), std::move(cut),
-                               worker.executor().Now());
+      auto cut = step_.with_cuts ? pinner.TakeCut() : nullptr;
+      home_.resources().read_snapshots.Pin(step_.attempt, pinner.Pin(), std::move(cut),
+                                           pinner.context().Now());
     }
-    reply({.body = Encode(host.pinner().Stamp())});
+    reply({.body = Encode(pinner.Stamp())});
   }
 
   void OnAnswer(std::size_t index, const StepAnswer& answer) {
@@ -108,8 +106,8 @@ class ReadSnapshotParticipant::Round : public std::enable_shared_from_this<Round
     if (--missing_ == 0 || (pauses && answer.code != Errc::kOk)) Finish();
   }
 
-  NodeShared& node_;
-  Executor& home_;
+  WorkerEnv& home_;
+  const ShardTable<ViewPinner>& pinners_;
   const ReadSnapshotStep step_;
   ReadSnapshotStepResult result_;
   std::size_t missing_;
@@ -138,7 +136,7 @@ void ReadSnapshotParticipant::StartRound(const ReadSnapshotStep& step, RpcReply 
     ScheduleMaintenance();
     reply({.body = Encode(result)});
   });
-  const auto round = std::make_shared<Round>(node_, executor, step, std::move(done));
+  const auto round = std::make_shared<Round>(worker_, pinners_, step, std::move(done));
   *timer = executor.RunAt(executor.Now() + LimitOf(step), [round] { round->Finish(); });
   round->Start();
 }
@@ -169,10 +167,9 @@ void ReadSnapshotParticipant::EndPause(std::uint64_t attempt) {
   // It is longer only if the whole process was suspended.
   next_pause_at_ = now + kRestsPerPause * std::min(length, kMaxSnapshotPause);
   node_.read_snapshots.CountPause(length);
-  for (const auto& worker : node_.workers) {
-    worker->executor().Post([worker = worker.get()] {
-      worker->ForEach([](ShardHost& host) { host.pinner().Resume(); });
-    });
+  for (std::size_t index = 0; index < worker_.workers(); ++index) {
+    worker_.worker(index).executor().Post(
+        [&pinners = pinners_, index] { pinners.ForEach(index, &ViewPinner::Resume); });
   }
 }
 

@@ -7,16 +7,17 @@
 #include <optional>
 
 #include "kv/base/scope.h"
+#include "server/node/replica/context/shard_table.h"
+#include "server/node/replica/context/worker_env.h"
+#include "server/node/replica/read/view_pinner.h"
 #include "server/node/worker/read_snapshot_steps.h"
 
 namespace decree::node {
 
-struct NodeShared;
-class Worker;
-
 class ReadSnapshotParticipant {
  public:
-  ReadSnapshotParticipant(NodeShared& node, Worker& worker) : node_(node), worker_(worker) {}
+  ReadSnapshotParticipant(WorkerEnv& worker, ShardTable<ViewPinner> pinners)
+      : node_(worker.resources()), worker_(worker), pinners_(std::move(pinners)) {}
 
   void Handle(const ReadSnapshotStep& step, RpcReply reply);
   void ScheduleMaintenance();  // after a view was pinned
@@ -35,8 +36,9 @@ class ReadSnapshotParticipant {
   void EndPause(std::uint64_t attempt);
   void Maintain();
 
-  NodeShared& node_;
-  Worker& worker_;
+  NodeResources& node_;
+  WorkerEnv& worker_;
+  const ShardTable<ViewPinner> pinners_;
   std::optional<Pause> pause_;
   Timer pause_timer_;
   Instant next_pause_at_;

@@ -1,7 +1,6 @@
 #include "server/node/worker/repair_service.h"
 
 #include "kv/base/mark.h"
-#include "server/node/worker/worker.h"
 
 namespace decree::node {
 namespace {
@@ -26,7 +25,7 @@ void RepairService::OnDamage(store::Disk& disk, ReplicaKey key, const Error& err
     Cancel(key);
   };
   const bool retires_disk = recent_.count(key) >= kMaxRecentRepairs;
-  repairs_.try_emplace(key, worker_, listener_, disk, key, error, retires_disk, on_whole)
+  repairs_.try_emplace(key, worker_, hosts_, listener_, disk, key, error, retires_disk, on_whole)
       .first->second.Resume();
 }
 
@@ -38,7 +37,7 @@ void RepairService::OnOpened(ReplicaKey key, bool replaced) {
   const auto repair = repairs_.find(key);
   if (repair == repairs_.end()) return;
   if (!replaced) {
-    if (const auto host = worker_.Find(key)) host->damage().MarkDamaged();
+    if (const auto host = hosts_.FindHost(key)) host->damage().MarkDamaged();
     repair->second.Suspend();  // two openings may overlap
     return repair->second.Resume();
   }

@@ -12,7 +12,8 @@ namespace decree::node {
 
 class RepairService {
  public:
-  RepairService(Worker& worker, WorkerListener& listener) : worker_(worker), listener_(listener) {}
+  RepairService(WorkerEnv& worker, HostTable& hosts, RepairListener& listener)
+      : worker_(worker), hosts_(hosts), listener_(listener) {}
 
   // The replica may be open or not. Damage that keeps returning fails the disk instead.
   void OnDamage(store::Disk& disk, ReplicaKey key, const Error& error);
@@ -28,8 +29,9 @@ class RepairService {
  private:
   void Log(LogLevel level, ReplicaKey key, const std::string& text) const;
 
-  Worker& worker_;
-  WorkerListener& listener_;
+  WorkerEnv& worker_;
+  HostTable& hosts_;
+  RepairListener& listener_;
   std::map<ReplicaKey, ReplicaRepair> repairs_;
   std::multimap<ReplicaKey, Instant> recent_;  // repairs that have ended
 };

@@ -5,7 +5,6 @@
 
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
-#include "server/node/worker/worker.h"
 
 namespace decree::node {
 namespace {
@@ -20,9 +19,11 @@ constexpr unsigned kFetchesWhileClosed = 3;
 
 }  // namespace
 
-ReplicaRepair::ReplicaRepair(Worker& worker, WorkerListener& listener, store::Disk& disk,
-                             ReplicaKey key, Error damage, bool retires_disk, Task on_whole)
+ReplicaRepair::ReplicaRepair(WorkerEnv& worker, HostTable& hosts, RepairListener& listener,
+                             store::Disk& disk, ReplicaKey key, Error damage, bool retires_disk,
+                             Task on_whole)
     : worker_(worker),
+      hosts_(hosts),
       listener_(listener),
       disk_(disk),
       key_(key),
@@ -85,14 +86,14 @@ void ReplicaRepair::OnStatus(const ReplicaPlace& place, const RpcResponse& respo
   poll_.applied = std::max(poll_.applied, status->applied);
   poll_.good.insert(status->leader ? poll_.good.end() : poll_.good.begin(),
                     {place.replica, place.node});
-  if (const auto host = worker_.Find(key_); host && place.voter) host->GiveUpLeadership();
+  if (const auto host = hosts_.FindHost(key_); host && place.voter) host->GiveUpLeadership();
 }
 
 void ReplicaRepair::OnPolled() {
   DECREE_CHECK(poll_.awaited > 0);
   if (--poll_.awaited > 0) return;
   if (!poll_.has_quorum()) stuck_on_ = Errc::kOk;
-  const auto host = worker_.Find(key_);
+  const auto host = hosts_.FindHost(key_);
   if (host && !host->damage().damaged()) return Task(on_whole_)();
   if (!confirmed_ && polls_ == 1) return Resume();  // a moment later, the error may have passed
   if (!ConfirmDamage(host.get())) return host ? Resume() : listener_.OnRepairPostponed(key_);
@@ -110,12 +111,12 @@ void ReplicaRepair::OnPolled() {
     }
   }
   if (poll_.good.empty()) return listener_.OnRepairPostponed(key_);
-  worker_.CloseHost(key_);
+  hosts_.CloseHost(key_);
   ReadLog(poll_.good.at(failed_fetches_ % poll_.good.size()));
 }
 
 // A replica that the error has stopped is opened again, which repeats the read.
-bool ReplicaRepair::ConfirmDamage(ShardHost* host) {
+bool ReplicaRepair::ConfirmDamage(ReplicaHost* host) {
   if (confirmed_) return true;
   confirmed_ =
       host != nullptr ? host->damage().confirmed() : std::exchange(reopened_to_confirm_, true);
@@ -123,9 +124,9 @@ bool ReplicaRepair::ConfirmDamage(ShardHost* host) {
   return confirmed_;
 }
 
-bool ReplicaRepair::MayClose(const ShardHost& host) {
+bool ReplicaRepair::MayClose(const ReplicaHost& host) {
   if (poll_.good.empty()) return false;
-  if (worker_.space_ledger(disk_)->Available(disk_) < host.engine().ApproximateBytes()) {
+  if (worker_.space_ledger(disk_)->Available(disk_) < host.rows().ApproximateBytes()) {
     OnFailure({Errc::kNoSpace, "disk " + disk_.path() + " has no room for a second copy"});
     return false;
   }
@@ -171,7 +172,7 @@ void ReplicaRepair::ReadLog(const consensus::Member& source) {
 }
 
 void ReplicaRepair::Fetch(const consensus::Member& source, Slot at_least) {
-  DECREE_CHECK(!fetch_ && !worker_.Find(key_));
+  DECREE_CHECK(!fetch_ && !hosts_.FindHost(key_));
   const TransferClient::Source from{.member = source,
                                     .here = true,
                                     .chunks = failed_fetches_ > 0,
@@ -185,7 +186,7 @@ void ReplicaRepair::Fetch(const consensus::Member& source, Slot at_least) {
 
 void ReplicaRepair::OnFetched(Result<std::unique_ptr<store::Staging>> rows) {
   partial_ = std::exchange(fetch_, nullptr)->TakePartial();
-  if (rows) return listener_.OnSnapshotReceived(disk_, key_, *std::move(rows));
+  if (rows) return listener_.OnTransferReceived(disk_, key_, *std::move(rows));
   OnFailure(rows.error());
   // Below level 6 no report can ask for a replacement, except that of a failed disk.
   if (stuck_on_ != Errc::kOk && worker_.format_level() < kFormatLevel6)

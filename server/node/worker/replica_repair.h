@@ -14,20 +14,18 @@
 #include <vector>
 
 #include "kv/base/scope.h"
+#include "server/node/replica/context/worker_env.h"
 #include "server/node/transfer/transfer_client.h"
-#include "server/node/worker/worker_listener.h"
+#include "server/node/worker/repair_env.h"
 
 namespace decree::node {
-
-class ShardHost;
-class Worker;
 
 class ReplicaRepair {
  public:
   // With `retires_disk`, confirmed damage fails the disk instead.
   // `on_whole` is called if the files turn out not to be damaged. It may destroy the repair.
-  ReplicaRepair(Worker& worker, WorkerListener& listener, store::Disk& disk, ReplicaKey key,
-                Error damage, bool retires_disk, Task on_whole);
+  ReplicaRepair(WorkerEnv& worker, HostTable& hosts, RepairListener& listener, store::Disk& disk,
+                ReplicaKey key, Error damage, bool retires_disk, Task on_whole);
 
   // Call it before the replica is opened. Its log could then outrun a snapshot that is on its way.
   void Suspend();
@@ -54,15 +52,16 @@ class ReplicaRepair {
   void PollMembers();
   void OnStatus(const ReplicaPlace& place, const RpcResponse& response);
   void OnPolled();
-  bool ConfirmDamage(ShardHost* host);
-  bool MayClose(const ShardHost& host);
+  bool ConfirmDamage(ReplicaHost* host);
+  bool MayClose(const ReplicaHost& host);
   void OnFailure(const Error& error);
   void ReadLog(const consensus::Member& source);
   void Fetch(const consensus::Member& source, Slot at_least);
   void OnFetched(Result<std::unique_ptr<store::Staging>> rows);
 
-  Worker& worker_;
-  WorkerListener& listener_;
+  WorkerEnv& worker_;
+  HostTable& hosts_;
+  RepairListener& listener_;
   store::Disk& disk_;
   const ReplicaKey key_;
   const Error damage_;

@@ -7,9 +7,6 @@
 #include "kv/api/limits.h"
 #include "kv/base/mark.h"
 #include "server/node/common/key_count.h"
-#include "server/node/worker/depth_check.h"
-#include "server/node/worker/node_scan.h"
-#include "server/node/worker/node_shared.h"
 #include "server/node/worker/request_checks.h"
 
 namespace decree::node {
@@ -58,8 +55,8 @@ void RequestDispatcher::Dispatch(NodeId from, RpcRequest request, RpcReply reply
 void RequestDispatcher::Serve(RpcRequest&& request, RpcReply&& reply, Instant arrived) {
   if (request.reads_view()) return ServeFromView(request, std::move(reply), arrived);
   const bool names_range = TraitsOf(request.method).executor == MethodTraits::Executor::kRange;
-  const auto host = names_range ? worker_.FindShard(request.shard) : nullptr;
-  if (const auto refusal = host ? CheckDepth(*host, *request.depth) : std::nullopt) {
+  const auto replica = names_range ? replicas_.FindShard(request.shard) : nullptr;
+  if (const auto refusal = replica ? replica->context().CheckDepth(*request.depth) : std::nullopt) {
     const Instant now = worker_.executor().Now();
     if (refusal->code != Errc::kUnavailable || now - arrived >= kMaxWaitForSplit) {
       return reply(*refusal);
@@ -96,14 +93,14 @@ void RequestDispatcher::ServeFromView(const RpcRequest& request, RpcReply&& repl
     case Method::kReadMany:
       return ReadView<Method::kReadMany>(request, std::move(reply));
     case Method::kScanShards:
-      return ScanShards(node_, request, std::move(reply));
+      return services_.scans.Handle(request, std::move(reply));
     case Method::kReleaseReadSnapshot:
       return Handle<Method::kReleaseReadSnapshot>(request, std::move(reply));
     case Method::kBackupOpen: {
-      const auto host = worker_.FindShard(request.shard);
+      const auto replica = replicas_.FindShard(request.shard);
       auto cut = node_.read_snapshots.TakeCut(request.view->snapshot, request.shard);
-      if (!host || !cut) return reply(Reject(Errc::kNotFound, "the cut is gone"));
-      return services_.backups.LendCut(*host, std::move(cut), worker_, reply);
+      if (!replica || !cut) return reply(Reject(Errc::kNotFound, "the cut is gone"));
+      return services_.backups.AddCut(replica->host(), std::move(cut), reply);
     }
     default:
       return reply(Reject(Errc::kInvalidArgument, "a snapshot can only be read"));
@@ -114,22 +111,23 @@ template <Method kMethod>
 void RequestDispatcher::ReadView(const RpcRequest& request, RpcReply&& reply) {
   const auto body = DecodeRequest<kMethod>(request);
   if (!body) return reply(Reject(Errc::kInvalidArgument, "malformed request body"));
-  auto view = worker_.views().Find(request.view->snapshot, request.shard, reply);
+  auto view = services_.views.Find(request.view->snapshot, request.shard, reply);
   if (!view) return;
   const Status check =
       CheckRequest(*body, request.shard, worker_.router().map().get(), view->range.depth);
-  if (Passes(check, reply)) worker_.views().Execute(std::move(view), *body, std::move(reply));
+  if (Passes(check, reply)) services_.views.Execute(std::move(view), *body, std::move(reply));
 }
 
 std::optional<OperationResult> RequestDispatcher::TryRead(const std::string& key) {
   const auto& ranges = worker_.router().ranges();
-  const std::shared_ptr<ShardHost> host = ranges ? worker_.FindShard(ranges->Locate(key)) : nullptr;
-  if (!host) return std::nullopt;
+  const std::shared_ptr<KvShard> shard = ranges ? replicas_.FindKv(ranges->Locate(key)) : nullptr;
+  if (!shard) return std::nullopt;
+  ReplicaHost& host = shard->host();
   const Instant arrived = worker_.executor().Now();
-  std::optional<Result<ReadResult>> row = host->TryRead({key, Consistency::kLinearizable});
+  std::optional<Result<ReadResult>> row = shard->reads().TryRead({key, Consistency::kLinearizable});
   if (!row) return std::nullopt;
-  if (const auto* local = worker_.local_shard(host->key().shard)) local->Count(ReadPath::kWorker);
-  worker_.NoteChanged(*host);
+  if (const auto* local = worker_.local_shard(host.key().shard)) local->Count(ReadPath::kWorker);
+  replicas_.NoteChanged(host);
   if (metrics_.CountRequest(Method::kRead, arrived))
     worker_.times().reads.Record(worker_.executor().Now() - arrived);
   std::optional<OperationResult> result(std::in_place);
@@ -138,8 +136,8 @@ std::optional<OperationResult> RequestDispatcher::TryRead(const std::string& key
   } else {
     result->code = row->error().code();
   }
-  result->shard = host->key().shard;
-  result->epoch = host->replica().config().epoch;
+  result->shard = host.key().shard;
+  result->epoch = host.replica().config().epoch;
   result->node = worker_.node();
   result->attempts = 1;
   return result;
@@ -155,11 +153,11 @@ void RequestDispatcher::ReportOtherClients(RpcReply& reply) {
 }
 
 // Null: this node has no replica of the shard, and the request was answered.
-std::shared_ptr<ShardHost> RequestDispatcher::HostFor(ShardId shard, const RpcReply& reply) {
-  auto host = worker_.FindShard(shard);
-  if (host) {
-    worker_.NoteChanged(*host);
-    return host;
+std::shared_ptr<ShardReplica> RequestDispatcher::ReplicaFor(ShardId shard, const RpcReply& reply) {
+  auto replica = replicas_.FindShard(shard);
+  if (replica) {
+    replicas_.NoteChanged(replica->host());
+    return replica;
   }
   SOMETIMES(request_for_an_absent_replica);
   RpcResponse response = Reject(Errc::kStaleMap, "this node has no replica of the shard");
@@ -169,8 +167,8 @@ std::shared_ptr<ShardHost> RequestDispatcher::HostFor(ShardId shard, const RpcRe
 }
 
 void RequestDispatcher::HandleWrite(RpcRequest&& request, WriteReply&& reply) {
-  const auto host = HostFor(request.shard, reply.callback);
-  if (!host) return;
+  const auto replica = ReplicaFor(request.shard, reply.callback);
+  if (!replica) return;
   Result<EncodedCommand> command = EncodedCommand::Parse(std::move(request.body));
   if (!command) return reply.Send(Reject(Errc::kInvalidArgument, "malformed request body"));
   const CommandView& view = **command;
@@ -180,15 +178,18 @@ void RequestDispatcher::HandleWrite(RpcRequest&& request, WriteReply&& reply) {
   const bool crosses_shards = view.kind == CommandKind::kCrossShardBatch;
   const Duration timeout = TimeoutOf(request);
   if (NeedsNoLog(view)) {
+    const std::shared_ptr<KvShard> shard = replicas_.FindKv(request.shard);
+    if (!shard) return reply.Send(replica->context().Refusal());
     txn::ReadBatch read{.ops = Decode<Command>(command->bytes())->ops};
-    return host->ReadBatch(std::move(read), std::move(reply.callback), timeout);
+    return shard->reads().ReadBatch(std::move(read), std::move(reply.callback), timeout);
   }
   reply.timeout = timeout;
   reply.depth = *request.depth;
   if (IsBulk(view)) ReportOtherClients(reply.callback);
   PendingWrite write{*std::move(command), std::move(reply)};
-  if (crosses_shards) return services_.coordinators.Start(*host, timeout, std::move(write));
-  services_.admission.Write(*host, timeout, std::move(write));
+  if (crosses_shards)
+    return services_.coordinators.Start(replica->host(), timeout, std::move(write));
+  services_.admission.Write(*replica, timeout, std::move(write));
 }
 
 template <Method kMethod>
@@ -196,12 +197,12 @@ void RequestDispatcher::Handle(const RpcRequest& request, RpcReply&& reply) {
   constexpr bool kNeedsReplica = TraitsOf(kMethod).executor == MethodTraits::Executor::kRange ||
                                  kMethod == Method::kChangeMembers ||
                                  kMethod == Method::kSnapshotOpen;
-  const auto host = kNeedsReplica ? HostFor(request.shard, reply) : nullptr;
-  if (kNeedsReplica && !host) return;
+  const auto replica = kNeedsReplica ? ReplicaFor(request.shard, reply) : nullptr;
+  if (kNeedsReplica && !replica) return;
   if constexpr (kMethod == Method::kBackupSlot) {
-    host->ReadSlot(std::move(reply));
+    replica->ReadSlot(std::move(reply));
   } else if constexpr (kMethod == Method::kScanShards) {
-    ScanShards(node_, request, std::move(reply));
+    services_.scans.Handle(request, std::move(reply));
   } else if (auto body = DecodeRequest<kMethod>(request); !body) {
     if constexpr (kMethod == Method::kReplicaStatus) {
       const auto counts = Decode<KeyCountRequest>(request.body);
@@ -218,92 +219,109 @@ void RequestDispatcher::Handle(const RpcRequest& request, RpcReply&& reply) {
     services_.subscriptions.Handle(*body, std::move(reply));
   } else if constexpr (kMethod == Method::kReadSnapshotStep) {
     if (request.shard != ShardId()) return reply(Reject(Errc::kInvalidArgument));
-    worker_.snapshot_steps().Handle(*body, std::move(reply));
+    services_.snapshot_steps.Handle(*body, std::move(reply));
   } else if constexpr (kMethod == Method::kReleaseReadSnapshot) {
     node_.read_snapshots.Release(body->number, body->prefix);
     reply(RpcResponse{});
   } else if constexpr (kMethod == Method::kSnapshotRead) {
-    services_.snapshots.Read(*body, worker_, std::move(reply));
+    services_.transfers.checkpoints().Read(*body, std::move(reply));
   } else if constexpr (kMethod == Method::kBackupRead) {
-    services_.backups.ReadLent(*body, worker_, std::move(reply));
+    services_.backups.Read(*body, std::move(reply));
   } else if constexpr (kMethod == Method::kSnapshotClose) {
-    if (const auto source = worker_.Find({request.shard, *body->suspect}))
+    if (const auto source = replicas_.FindHost({request.shard, *body->suspect}))
       source->damage().Verify();
-    services_.snapshots.Close(body->id);
+    services_.transfers.checkpoints().Close(body->id);
     reply(RpcResponse{});
   } else if constexpr (kMethod == Method::kBackupClose) {
-    services_.backups.Close(body->id);
+    services_.backups.checkpoints().Close(body->id);
     reply(RpcResponse{});
+  } else if constexpr (kMethod == Method::kSnapshotOpen) {
+    const auto source = replicas_.FindHost(body->key);
+    if (!source) return reply(Reject(Errc::kNotFound, "no such replica on this node"));
+    services_.transfers.Open(source->sender(), *body, std::move(reply));
+  } else if constexpr (kMethod == Method::kChangeMembers) {
+    HandleChange(replica->host(), *std::move(body), std::move(reply));
   } else {
     static_assert(kNeedsReplica, "the method has no handler");
-    HandleAtReplica<kMethod>(*host, request, *std::move(body), std::move(reply));
+    HandleAtShard<kMethod>(*replica, request, *std::move(body), std::move(reply));
   }
 }
 
+// The methods of key-value shards.
 template <Method kMethod>
-void RequestDispatcher::HandleAtReplica(ShardHost& host, const RpcRequest& request,
-                                        RequestOf<kMethod>&& body, RpcReply&& reply) {
+void RequestDispatcher::HandleAtShard(ShardReplica& replica, const RpcRequest& request,
+                                      RequestOf<kMethod>&& body, RpcReply&& reply) {
   if constexpr (TraitsOf(kMethod).load == MethodTraits::Load::kGet) {
     const Status check =
         CheckRequest(body, request.shard, worker_.router().map().get(), *request.depth);
     if (!Passes(check, reply)) return;
-  }
-  if constexpr (kMethod == Method::kRead) {
-    host.Read(std::move(body), std::move(reply), TimeoutOf(request));
-  } else if constexpr (kMethod == Method::kReadMany) {
-    host.ReadMany(std::move(body), std::move(reply), TimeoutOf(request));
-  } else if constexpr (kMethod == Method::kReadBatch) {
-    host.ReadBatch(std::move(body), std::move(reply), TimeoutOf(request));
-  } else if constexpr (kMethod == Method::kScan) {
-    if (Passes(CheckLimits(body), reply)) host.Scan(std::move(body), std::move(reply));
-  } else if constexpr (kMethod == Method::kWatch) {
+  } else if constexpr (kMethod == Method::kScan || kMethod == Method::kWatch) {
     if (!Passes(CheckLimits(body), reply)) return;
+  } else if (request.shard == kPlacementShard) {
+    return reply(Reject(Errc::kInvalidArgument));
+  }
+  const std::shared_ptr<KvShard> shard = replicas_.FindKv(request.shard);
+  if (!shard) return reply(replica.context().Refusal());
+  if constexpr (kMethod == Method::kRead) {
+    shard->reads().Read(std::move(body), std::move(reply), TimeoutOf(request));
+  } else if constexpr (kMethod == Method::kReadMany) {
+    shard->reads().ReadMany(std::move(body), std::move(reply), TimeoutOf(request));
+  } else if constexpr (kMethod == Method::kReadBatch) {
+    shard->reads().ReadBatch(std::move(body), std::move(reply), TimeoutOf(request));
+  } else if constexpr (kMethod == Method::kScan) {
+    shard->reads().Scan(std::move(body), std::move(reply));
+  } else if constexpr (kMethod == Method::kWatch) {
     // A released client passes on a cursor that it got over HTTP as it is.
     if (body.from == WatchFrom::kTime) body.position = TimeOfCursor(body.position, node_.cluster());
-    host.Watch(std::move(body), std::move(reply));
+    shard->watches().Watch(std::move(body), std::move(reply));
   } else if constexpr (kMethod == Method::kTakeReadSnapshot) {
-    if (request.shard == kPlacementShard) return reply(Reject(Errc::kInvalidArgument));
-    worker_.read_snapshots().Take(host, std::move(body), TimeoutOf(request), std::move(reply));
-  } else if constexpr (kMethod == Method::kBackupOpen) {
-    if (request.shard == kPlacementShard) return reply(Reject(Errc::kInvalidArgument));
-    services_.backups.Lend(host, body, worker_, std::move(reply));
-  } else if constexpr (kMethod == Method::kChangeMembers) {
-    if (body.kind != ChangeKind::kDeliverSplit) {
-      return host.Change(std::move(body), std::move(reply));
-    }
-    if (const auto twin = worker_.Find({request.shard, body.member.id})) twin->DeliverSplit(body);
-    reply(RpcResponse{});
+    services_.read_snapshots.Take(shard->host(), shard->pinner(), std::move(body),
+                                  TimeoutOf(request), std::move(reply));
   } else {
-    static_assert(kMethod == Method::kSnapshotOpen, "the method has no handler");
-    const auto source = worker_.Find(body.key);
-    if (!source) return reply(Reject(Errc::kNotFound, "no such replica on this node"));
-    services_.snapshots.Open(*source, body, worker_, std::move(reply));
+    static_assert(kMethod == Method::kBackupOpen, "the method has no handler");
+    services_.backups.Open(shard->host(), shard->pinner(), body, std::move(reply));
   }
 }
 
+void RequestDispatcher::HandleChange(ReplicaHost& host, ChangeMembers&& change, RpcReply&& reply) {
+  if (change.kind != ChangeKind::kDeliverSplit) {
+    return host.membership().Start(std::move(change), std::move(reply));
+  }
+  const auto twin = replicas_.FindHost({host.key().shard, change.member.id});
+  if (twin) twin->DeliverSplit(change);
+  reply(RpcResponse{});
+}
+
+// Without a replica id, the key stands for whichever replica the shard has here.
+std::shared_ptr<ShardReplica> RequestDispatcher::FindNamed(ReplicaKey key) const {
+  return key.replica ? replicas_.Find(key) : replicas_.FindShard(key.shard);
+}
+
 void RequestDispatcher::HandleStatus(const StatusRequest& status, const RpcReply& reply) {
-  const auto host =
-      status.key.replica ? worker_.Find(status.key) : worker_.FindShard(status.key.shard);
+  const auto replica = FindNamed(status.key);
   rebalance::ReplicaStatus answer;
-  // Whoever asks for one replica has plans for the shard, and waits for word of a leader.
-  if (host && status.key.replica) host->WakeUp();
-  if (host && status.pace) host->SetFetchPace(*status.pace);
-  if (host) answer = host->Describe();
-  if (const ReplicaRepair* repair = worker_.repairs().Find(status.key)) {
+  if (replica) {
+    // Whoever asks for one replica has plans for the shard, and waits for word of a leader.
+    if (status.key.replica) replica->host().WakeUp();
+    if (status.pace) replica->host().receiver().SetPace(*status.pace);
+    answer = replica->host().Describe();
+  }
+  if (const ReplicaRepair* repair = replicas_.repairs().Find(status.key)) {
     answer.exists = true;
     answer.problem = repair->damage().ToString();
   }
   if (const std::optional<std::uint64_t>& limit = *status.write_limit) {
-    if (host) host->SetWriteLimit(*limit);
-    answer.log = host ? host->DescribeLog() : rebalance::LogStatus();
+    if (replica) replica->proposer().SetLimit(*limit);
+    answer.log = replica ? replica->host().log().Describe() : rebalance::LogStatus();
   }
   listener_.OnStatusRequest(status.key, std::move(answer), reply);
 }
 
 // Counts and digests are taken in one turn, so that no digest arrives without its count.
 void RequestDispatcher::HandleKeyCounts(ReplicaKey key, RpcReply&& reply) {
-  const auto host = key.replica ? worker_.Find(key) : worker_.FindShard(key.shard);
-  std::string counts = Encode(host ? host->key_counts() : std::vector<KeyCount>());
+  const auto replica = FindNamed(key);
+  std::string counts =
+      Encode(replica ? replica->host().digests().key_counts() : std::vector<KeyCount>());
   HandleStatus({key}, [counts = std::move(counts), reply = std::move(reply)](RpcResponse status) {
     if (status.code == Errc::kOk) status.body.insert(0, counts);  // now a StatusWithKeyCounts
     reply(std::move(status));
@@ -311,10 +329,10 @@ void RequestDispatcher::HandleKeyCounts(ReplicaKey key, RpcReply&& reply) {
 }
 
 void RequestDispatcher::HandleCompact(const CompactRequest& compact, const RpcReply& reply) {
-  const auto host = worker_.Find(compact.key);
+  const auto host = replicas_.FindHost(compact.key);
   if (!host) return reply(Reject(Errc::kStaleMap, "no such replica on this node"));
   RpcResponse response;
-  response.body = Encode(host->Compact(compact.id));
+  response.body = Encode(host->compaction().Poll(compact.id));
   reply(std::move(response));
 }
 

@@ -7,10 +7,16 @@
 #include <string>
 
 #include "kv/routing/operation.h"
+#include "server/node/snapshot/transfer_server.h"
+#include "server/node/worker/backup_server.h"
 #include "server/node/worker/coordinator_service.h"
+#include "server/node/worker/node_scan.h"
+#include "server/node/worker/read_snapshot_coordinator.h"
+#include "server/node/worker/read_snapshot_participant.h"
+#include "server/node/worker/replica_table.h"
 #include "server/node/worker/request_metrics.h"
-#include "server/node/worker/snapshot_server.h"
 #include "server/node/worker/subscription_service.h"
+#include "server/node/worker/view_reader.h"
 #include "server/node/worker/worker_listener.h"
 #include "server/node/worker/write_admission.h"
 
@@ -21,16 +27,22 @@ class RequestDispatcher {
   struct Services {
     WriteAdmission& admission;
     CoordinatorService& coordinators;
-    SnapshotServer& snapshots;
-    SnapshotServer& backups;
+    TransferServer& transfers;
+    BackupServer& backups;
     SubscriptionService& subscriptions;
+    ReadSnapshotCoordinator& read_snapshots;
+    ReadSnapshotParticipant& snapshot_steps;
+    ViewReader& views;
+    ScanService& scans;
   };
-  RequestDispatcher(NodeShared& node, Worker& worker, WorkerListener& listener, Services services)
-      : node_(node),
+  RequestDispatcher(WorkerEnv& worker, ReplicaTable& replicas, WorkerListener& listener,
+                    Services services)
+      : node_(worker.resources()),
         worker_(worker),
+        replicas_(replicas),
         listener_(listener),
         services_(services),
-        metrics_(node, worker) {}
+        metrics_(worker) {}
 
   // The request must be for a shard of this worker. `from` is 0 for a client.
   void Dispatch(NodeId from, RpcRequest request, RpcReply reply);
@@ -41,20 +53,23 @@ class RequestDispatcher {
   void ServeFromView(const RpcRequest& request, RpcReply&& reply, Instant arrived);
   template <Method kMethod>
   void ReadView(const RpcRequest& request, RpcReply&& reply);
-  std::shared_ptr<ShardHost> HostFor(ShardId shard, const RpcReply& reply);
+  std::shared_ptr<ShardReplica> ReplicaFor(ShardId shard, const RpcReply& reply);
   void HandleWrite(RpcRequest&& request, WriteReply&& reply);
   void ReportOtherClients(RpcReply& reply);
   template <Method kMethod>
   void Handle(const RpcRequest& request, RpcReply&& reply);
   template <Method kMethod>
-  void HandleAtReplica(ShardHost& host, const RpcRequest& request, RequestOf<kMethod>&& body,
-                       RpcReply&& reply);
+  void HandleAtShard(ShardReplica& replica, const RpcRequest& request, RequestOf<kMethod>&& body,
+                     RpcReply&& reply);
+  void HandleChange(ReplicaHost& host, ChangeMembers&& change, RpcReply&& reply);
+  std::shared_ptr<ShardReplica> FindNamed(ReplicaKey key) const;
   void HandleStatus(const StatusRequest& status, const RpcReply& reply);
   void HandleKeyCounts(ReplicaKey key, RpcReply&& reply);
   void HandleCompact(const CompactRequest& compact, const RpcReply& reply);
 
-  NodeShared& node_;
-  Worker& worker_;
+  NodeResources& node_;
+  WorkerEnv& worker_;
+  ReplicaTable& replicas_;
   WorkerListener& listener_;
   const Services services_;
   RequestMetrics metrics_;

@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "server/node/worker/node_shared.h"
-
 namespace decree::node {
 namespace {
 
@@ -35,7 +33,7 @@ void RequestMetrics::SampleDelay(Instant now) {
     const Duration delay = worker_.executor().Now() - due;
     worker_.times().worker_delays.Record(delay);
     if (worker_.closed()) return;
-    for (store::Disk* disk : node_.disks) disk->OnWorkerDelay(delay);
+    for (store::Disk* disk : worker_.resources().disks) disk->OnWorkerDelay(delay);
   });
 }
 

@@ -3,15 +3,13 @@
 #pragma once
 
 #include "kv/api/rpc.h"
+#include "server/node/replica/context/worker_env.h"
 
 namespace decree::node {
 
-struct NodeShared;
-class Worker;
-
 class RequestMetrics {
  public:
-  RequestMetrics(NodeShared& node, Worker& worker) : node_(node), worker_(worker) {}
+  explicit RequestMetrics(WorkerEnv& worker) : worker_(worker) {}
 
   // Returns whether the request's latency should be recorded.
   bool CountRequest(Method method, Instant arrived);
@@ -21,8 +19,7 @@ class RequestMetrics {
  private:
   void SampleDelay(Instant now);
 
-  NodeShared& node_;
-  Worker& worker_;
+  WorkerEnv& worker_;
   bool sampling_delay_ = false;
 };
 

@@ -13,7 +13,6 @@
 #include "kv/base/mark.h"
 #include "kv/state/kv_rows.h"
 #include "kv/state/spilled_sessions.h"
-#include "server/node/worker/worker.h"
 
 namespace decree::node {
 namespace {
@@ -35,9 +34,9 @@ bool DecreeAddsData(const consensus::Decree& decree) {
 }
 
 // Also true after a failed read, which applying the command then reports.
-bool MayRememberAnswer(const ShardHost& host, const CommandView& command) {
+bool MayRememberAnswer(const ReplicaHost& host, const CommandView& command) {
   const auto may_exist = [&host](const std::string& key) {
-    const store::StoredRow row = host.engine().Get(key);
+    const store::StoredRow row = host.rows().Get(key);
     return !row || row->has_value();
   };
   if (command.once) return may_exist(store::OnceKey(*command.once));
@@ -45,7 +44,7 @@ bool MayRememberAnswer(const ShardHost& host, const CommandView& command) {
          may_exist(store::SpilledSessions::RowKey(command.session));
 }
 
-RpcResponse GateResponse(const ShardHost& host, NodeId node, Errc code, std::string detail) {
+RpcResponse GateResponse(const ReplicaHost& host, NodeId node, Errc code, std::string detail) {
   RpcResponse response;
   response.code = code;
   response.detail = std::move(detail);
@@ -68,8 +67,9 @@ void SpaceGate::SetClusterSpace(ClusterSpace cluster) {
   given_up_.clear();
 }
 
-void SpaceGate::Write(ShardHost& host, PendingWrite&& write) {
-  const auto pass = [&] { host.Write(std::move(write)); };
+void SpaceGate::Write(ShardReplica& shard, PendingWrite&& write) {
+  ReplicaHost& host = shard.host();
+  const auto pass = [&] { shard.Write(std::move(write)); };
   const consensus::Role role = host.replica().role();
   // Without a leader, a follower may hold the write and then win the election.
   const bool redirects = role == consensus::Role::kFollower && host.replica().leader();
@@ -80,7 +80,7 @@ void SpaceGate::Write(ShardHost& host, PendingWrite&& write) {
   if (!full_here && cluster_.shortage.full_disks.empty()) return pass();
   const OtherVoters others = CountOtherVoters(host);
   if (!full_here && (others.full == 0 || others.with_space + 1 >= others.majority)) return pass();
-  if (role != consensus::Role::kLeader) return write.reply.Send(host.Refusal());
+  if (role != consensus::Role::kLeader) return write.reply.Send(host.context().Refusal());
 
   const NodeId node = worker_.node();
   std::string detail = full_here ? "the disk of node " + ToString(node) + " is full"
@@ -101,30 +101,31 @@ void SpaceGate::Write(ShardHost& host, PendingWrite&& write) {
     host.GiveUpLeadership();
     return write.reply.Send(GateResponse(host, node, Errc::kBusy, std::move(detail)));
   }
-  Refuse(host, std::move(write), std::move(detail));
+  Refuse(shard, std::move(write), std::move(detail));
 }
 
 // A write that repeats an idempotency key or the sequence number of an HTTP session only fetches
 // its first answer, and a refusal would deny that it was applied. So that answer is looked up
 // first, with the guarantee of a linearizable read.
-void SpaceGate::Refuse(ShardHost& host, PendingWrite&& write, std::string detail) {
+void SpaceGate::Refuse(ShardReplica& shard, PendingWrite&& write, std::string detail) {
   SOMETIMES(write_refused_for_space);
   detail += "; reads and deletes still work, and writes resume when space is freed";
-  RpcResponse refusal =
-      AsNoSpaceRefusal(GateResponse(host, worker_.node(), Errc::kNoSpace, std::move(detail)));
+  RpcResponse refusal = AsNoSpaceRefusal(
+      GateResponse(shard.host(), worker_.node(), Errc::kNoSpace, std::move(detail)));
   const bool repeatable = write.command->once || IsImplicit(write.command->session.opened);
   if (!repeatable || DECREE_BUG(FULL_DISK_REFUSES_REPEAT)) {
     return write.reply.Send(std::move(refusal));
   }
-  host.ReadSlot(
-      [&host, write = std::move(write), refusal = std::move(refusal)](RpcResponse read) mutable {
+  shard.ReadSlot(
+      [&shard, write = std::move(write), refusal = std::move(refusal)](RpcResponse read) mutable {
         if (read.code != Errc::kOk) return write.reply.Send(std::move(read));
-        if (!MayRememberAnswer(host, *write.command)) return write.reply.Send(std::move(refusal));
-        host.Write(std::move(write));
+        if (!MayRememberAnswer(shard.host(), *write.command))
+          return write.reply.Send(std::move(refusal));
+        shard.Write(std::move(write));
       });
 }
 
-bool SpaceGate::AdmitReplication(const ShardHost& host, const consensus::Message& message) {
+bool SpaceGate::AdmitReplication(const ReplicaHost& host, const consensus::Message& message) {
   const std::vector<consensus::Decree>* decrees = CarriedDecrees(message);
   if (decrees == nullptr || host.key().shard == kPlacementShard) return true;
   std::size_t bytes = 0;
@@ -136,7 +137,7 @@ bool SpaceGate::AdmitReplication(const ShardHost& host, const consensus::Message
   return false;
 }
 
-bool SpaceGate::MayAskForLog(const ShardHost& host) {
+bool SpaceGate::MayAskForLog(const ReplicaHost& host) {
   constexpr Duration kAskAgainAfter = 10s;
   const DiskState& disk = Sample(host.disk(), 0);
   const auto dropped = disk.page_dropped_at.find(host.key());
@@ -146,7 +147,7 @@ bool SpaceGate::MayAskForLog(const ShardHost& host) {
 
 // If the shard needs this vote, what was proposed before the leader knew has to be accepted, or no
 // delete could follow it.
-bool SpaceGate::DropsData(const ShardHost& host, const DiskState& disk) const {
+bool SpaceGate::DropsData(const ReplicaHost& host, const DiskState& disk) const {
   if (disk.pressure != store::SpacePressure::kCritical) return false;
   const OtherVoters others = CountOtherVoters(host);
   return others.with_space >= others.majority || Now() < *disk.settled_at;
@@ -170,7 +171,7 @@ SpaceGate::DiskState& SpaceGate::Sample(const store::Disk& disk, std::size_t byt
   return state;
 }
 
-SpaceGate::OtherVoters SpaceGate::CountOtherVoters(const ShardHost& host) const {
+SpaceGate::OtherVoters SpaceGate::CountOtherVoters(const ReplicaHost& host) const {
   OtherVoters others;
   const auto map = worker_.router().map();
   const ShardEntry* shard = map ? map->Find(host.key().shard) : nullptr;

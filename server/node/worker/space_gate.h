@@ -18,12 +18,10 @@
 #include "kv/api/shard_map.h"
 #include "kv/base/codec.h"
 #include "kv/engine/disk.h"
-#include "server/node/replica/write/pending_write.h"
+#include "server/node/replica/context/worker_env.h"
+#include "server/node/replica/write/shard_replica.h"
 
 namespace decree::node {
-
-class ShardHost;
-class Worker;
 
 // False for deletes and for the commands that deletes and reads depend on.
 bool AddsData(const CommandView& command);
@@ -49,16 +47,16 @@ struct ClusterSpace {
 
 class SpaceGate {
  public:
-  explicit SpaceGate(Worker& worker) : worker_(worker) {}
+  explicit SpaceGate(WorkerEnv& worker) : worker_(worker) {}
 
   void SetClusterSpace(ClusterSpace cluster);
-  // Passes the write to the host, or answers it.
-  void Write(ShardHost& host, PendingWrite&& write);
+  // Passes the write to the shard, or answers it.
+  void Write(ShardReplica& shard, PendingWrite&& write);
   // False if the message carries data for which there is no space. It is then treated as lost, and
   // consensus sends it again.
-  bool AdmitReplication(const ShardHost& host, const consensus::Message& message);
+  bool AdmitReplication(const ReplicaHost& host, const consensus::Message& message);
   // False for a while after a page of the log was dropped, which asking would only bring again.
-  bool MayAskForLog(const ShardHost& host);
+  bool MayAskForLog(const ReplicaHost& host);
   // Call regularly while the disk is full, so that the first write after a pause need not wait.
   void Refresh(const store::Disk& disk) { Sample(disk, 0); }
 
@@ -79,15 +77,15 @@ class SpaceGate {
     std::size_t majority = 1;  // of all voters
   };
 
-  void Refuse(ShardHost& host, PendingWrite&& write, std::string detail);
-  bool DropsData(const ShardHost& host, const DiskState& disk) const;
+  void Refuse(ShardReplica& shard, PendingWrite&& write, std::string detail);
+  bool DropsData(const ReplicaHost& host, const DiskState& disk) const;
   DiskState& Sample(const store::Disk& disk, std::size_t bytes);
-  OtherVoters CountOtherVoters(const ShardHost& host) const;
+  OtherVoters CountOtherVoters(const ReplicaHost& host) const;
   bool IsOutOfService(ShardId shard, const ReplicaPlace& place) const;
   bool IsKnownFull(Incarnation disk) const;
   Instant Now() const;
 
-  Worker& worker_;
+  WorkerEnv& worker_;
   ClusterSpace cluster_;
   std::set<ShardId> given_up_;  // because cluster_ is outdated
   std::map<const store::Disk*, DiskState> disks_;

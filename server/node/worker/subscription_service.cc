@@ -4,8 +4,6 @@
 #include <vector>
 
 #include "kv/base/check.h"
-#include "server/node/worker/depth_check.h"
-#include "server/node/worker/node_shared.h"
 
 namespace decree::node {
 namespace {
@@ -42,15 +40,14 @@ struct ForwardedPoll {
   RpcReply reply;
 };
 
-void PollOnWorker(Worker& worker, ForwardedPoll&& poll) {
-  const auto host = worker.FindShard(poll.shard.id);
-  if (!host) return poll.reply({.code = Errc::kStaleMap});
-  if (const auto refusal = CheckDepth(*host, poll.shard.depth)) return poll.reply(*refusal);
-  if (poll.replaces) host->watches().Flush(poll.request.subscription);
+void PollOnWorker(WorkerEnv& worker, const ShardTable<WatchService>& table, ForwardedPoll&& poll) {
+  const auto watches = table.FindFor(poll.shard, poll.reply);
+  if (!watches) return;
+  if (poll.replaces) watches->Flush(poll.request.subscription);
   if (const auto& ranges = worker.router().ranges(); ranges && poll.renews_history) {
-    host->watches().KeepHistoryOf(*poll.request.filter, RangeOf(poll.shard, ranges->roots()));
+    watches->KeepHistoryOf(*poll.request.filter, RangeOf(poll.shard, ranges->roots()));
   }
-  host->Watch(std::move(poll.request), std::move(poll.reply));
+  watches->Watch(std::move(poll.request), std::move(poll.reply));
 }
 
 }  // namespace
@@ -109,7 +106,7 @@ void SubscriptionService::ForwardPolls(Subscription& subscription,
   };
   std::map<std::size_t, Work> by_worker;
   const auto work_of = [&](ShardId shard) -> Work& {
-    return by_worker[WorkerIndexOf(shard, node_.workers.size())];
+    return by_worker[worker_.IndexOfWorker(shard)];
   };
   const Instant now = executor_.Now();
   for (const ShardPoll& poll : request.polls) {
@@ -137,26 +134,27 @@ void SubscriptionService::ForwardPolls(Subscription& subscription,
   for (const ShardId shard : request.flushes) work_of(shard).flushes.push_back(shard);
   for (const ShardAdvance& to : request.advances) work_of(to.shard).advances.push_back(to);
   for (auto& [index, work] : by_worker) {
-    Worker& worker = *node_.workers[index];
-    worker.executor().Post([&worker, id = subscription.local_id, work = std::move(work)]() mutable {
-      for (ForwardedPoll& poll : work.polls) PollOnWorker(worker, std::move(poll));
-      for (const ShardId shard : work.flushes) {
-        if (const auto host = worker.FindShard(shard)) host->watches().Flush(id);
-      }
-      for (const auto& [shard, time_ms] : work.advances) {
-        if (const auto host = worker.FindShard(shard)) host->watches().Advance(id, time_ms);
-      }
-    });
+    WorkerEnv& worker = worker_.worker(index);
+    worker.executor().Post(
+        [&worker, &table = watches_, id = subscription.local_id, work = std::move(work)]() mutable {
+          for (ForwardedPoll& poll : work.polls) PollOnWorker(worker, table, std::move(poll));
+          for (const ShardId shard : work.flushes) {
+            if (const auto watches = table.Find(shard)) watches->Flush(id);
+          }
+          for (const auto& [shard, time_ms] : work.advances) {
+            if (const auto watches = table.Find(shard)) watches->Advance(id, time_ms);
+          }
+        });
   }
 }
 
 void SubscriptionService::FlushAll(const Subscription& subscription) {
   for (const auto& [id, shard] : subscription.shards) {
     if (!shard.pending) continue;
-    Worker& worker = node_.WorkerOf(id);
-    worker.executor().Post([&worker, flushed = id, local_id = subscription.local_id] {
-      if (const auto host = worker.FindShard(flushed)) host->watches().Flush(local_id);
-    });
+    worker_.WorkerOf(id).executor().Post(
+        [&table = watches_, flushed = id, local_id = subscription.local_id] {
+          if (const auto watches = table.Find(flushed)) watches->Flush(local_id);
+        });
   }
 }
 
@@ -208,7 +206,7 @@ void SubscriptionService::Respond(Subscription& subscription) {
   }
   subscription.timer.Set(executor_, executor_.Now() + kSubscriptionTimeout,
                          [this, &subscription] { End(subscription, Errc::kDeadlineExceeded); });
-  std::exchange(subscription.reply, nullptr)({.served_by = node_.node(), .body = Encode(result)});
+  std::exchange(subscription.reply, nullptr)({.served_by = worker_.node(), .body = Encode(result)});
 }
 
 void SubscriptionService::End(Subscription& subscription, const Error& reason) {
@@ -217,7 +215,8 @@ void SubscriptionService::End(Subscription& subscription, const Error& reason) {
   FlushAll(subscription);
   const auto ended = subscriptions_.extract(subscription.key);
   if (!subscription.reply) return;
-  subscription.reply({.code = reason.code(), .detail = reason.detail(), .served_by = node_.node()});
+  subscription.reply(
+      {.code = reason.code(), .detail = reason.detail(), .served_by = worker_.node()});
 }
 
 void SubscriptionService::Close() {

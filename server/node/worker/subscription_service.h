@@ -16,14 +16,16 @@
 #include "kv/api/subscription.h"
 #include "kv/base/executor.h"
 #include "kv/base/scope.h"
+#include "server/node/replica/context/shard_table.h"
+#include "server/node/replica/context/worker_env.h"
+#include "server/node/replica/read/watch_service.h"
 
 namespace decree::node {
 
-struct NodeShared;
-
 class SubscriptionService {
  public:
-  SubscriptionService(NodeShared& node, Executor& executor) : node_(node), executor_(executor) {}
+  SubscriptionService(WorkerEnv& worker, ShardTable<WatchService> watches)
+      : worker_(worker), executor_(worker.executor()), watches_(std::move(watches)) {}
 
   // `reply` runs exactly once, within half of kSubscriptionTimeout.
   void Handle(const SubscribeRequest& request, RpcReply&& reply);
@@ -65,8 +67,9 @@ class SubscriptionService {
   void Respond(Subscription& subscription);
   void End(Subscription& subscription, const Error& reason);
 
-  NodeShared& node_;
+  WorkerEnv& worker_;
   Executor& executor_;
+  const ShardTable<WatchService> watches_;
   std::map<Key, Subscription> subscriptions_;
   std::size_t bytes_ = 0;  // of all subscriptions
 };

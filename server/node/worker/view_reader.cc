@@ -5,7 +5,6 @@
 #include "kv/base/mark.h"
 #include "kv/state/kv_rows.h"
 #include "kv/state/own_keys_view.h"
-#include "server/node/worker/node_shared.h"
 
 namespace decree::node {
 namespace {
@@ -27,7 +26,7 @@ store::StoredRow GetPinnedRow(const PinnedView& pinned, std::string_view key,
 
 std::shared_ptr<const PinnedView> ViewReader::Find(std::uint64_t snapshot, ShardId shard,
                                                    const RpcReply& reply) {
-  const auto views = node_.read_snapshots.Use(snapshot, env_.executor().Now());
+  const auto views = env_.resources().read_snapshots.Use(snapshot, env_.executor().Now());
   if (views && views->contains(shard)) return views->at(shard);
   reply(ResponseOf(Error(Errc::kSnapshotExpired,
                          "the snapshot has ended: it was released, was unused for its ttl, or was "

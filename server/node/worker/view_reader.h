@@ -13,11 +13,9 @@
 
 namespace decree::node {
 
-struct NodeShared;
-
 class ViewReader {
  public:
-  ViewReader(NodeShared& node, HostEnv& env) : node_(node), env_(env) {}
+  explicit ViewReader(HostEnv& env) : env_(env) {}
 
   // Renews the snapshot. Null: it has ended, and the request was answered.
   std::shared_ptr<const PinnedView> Find(std::uint64_t snapshot, ShardId shard,
@@ -33,7 +31,6 @@ class ViewReader {
   void Run(std::shared_ptr<const PinnedView> view, Read read, RpcReply reply);
   RpcResponse ResponseOf(Result<std::string> body) const;
 
-  NodeShared& node_;
   HostEnv& env_;
   std::size_t pending_ = 0;  // in the background
   Scope scope_;

@@ -2,17 +2,15 @@
 // node. The control plane calls workers directly; workers reach it only through this interface.
 #pragma once
 
-#include <memory>
-
 #include "kv/api/rpc.h"
-#include "kv/engine/disk.h"
 #include "server/node/common/node_rpc.h"
+#include "server/node/worker/repair_env.h"
 
 namespace decree::node {
 
 // All workers share one listener. Unless noted, a method may be called from any thread and must not
 // call back into the worker before it returns: the replica that caused the event is still running.
-class WorkerListener {
+class WorkerListener : public RepairListener {
  public:
   virtual ~WorkerListener() = default;
 
@@ -24,13 +22,6 @@ class WorkerListener {
   // A local replica of the placement group closed, or changed its leadership, epoch or applied
   // state. Called on kControlWorker only; the listener may use that worker before it returns.
   virtual void OnPlacementChanged() = 0;
-  // The replica has closed and must be reopened with `snapshot` in place of its data.
-  virtual void OnSnapshotReceived(store::Disk& disk, ReplicaKey key,
-                                  std::shared_ptr<store::Staging> snapshot) = 0;
-  // A damaged replica has closed and gets no snapshot now. It must be reopened with its old data.
-  virtual void OnRepairPostponed(ReplicaKey key) = 0;
-  // The replica has stopped on a storage error. kBusy is temporary; any other error fails the disk.
-  virtual void OnReplicaFailed(store::Disk& disk, ReplicaKey key, const Error& error) = 0;
 };
 
 }  // namespace decree::node

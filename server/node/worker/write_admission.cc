@@ -6,7 +6,6 @@
 
 #include "kv/api/limits.h"
 #include "kv/base/check.h"
-#include "server/node/worker/worker.h"
 
 namespace decree::node {
 namespace {
@@ -17,23 +16,25 @@ RpcResponse Overloaded() {
 
 }  // namespace
 
-WriteAdmission::WriteAdmission(Worker& worker, const NodeConfig& config)
+WriteAdmission::WriteAdmission(WorkerEnv& worker, ShardTable<ShardReplica> shards)
     : worker_(worker),
-      gate_(config.consensus.election_min / 4),
+      shards_(std::move(shards)),
+      gate_(worker.config().consensus.election_min / 4),
       space_gate_(worker),
-      budget_(config.memory.waiting_write_bytes + WriteGate::kOverdraft),
-      max_lock_waiter_bytes_(config.memory.waiting_write_bytes / 2) {}
+      budget_(worker.config().memory.waiting_write_bytes + WriteGate::kOverdraft),
+      max_lock_waiter_bytes_(worker.config().memory.waiting_write_bytes / 2) {}
 
 // A replica that knows another leader only redirects. One that knows none may queue the write.
-void WriteAdmission::Write(ShardHost& host, Duration timeout, PendingWrite&& write) {
-  const bool leads = host.replica().role() == consensus::Role::kLeader;
+void WriteAdmission::Write(ShardReplica& replica, Duration timeout, PendingWrite&& write) {
+  const ReplicaContext& context = replica.context();
+  const bool leads = context.is_leader();
   const CommandView& command = *write.command;
   const bool exempt = IsExemptFromAdmission(command);
-  const ShardId shard = host.key().shard;
+  const ShardId shard = context.key().shard;
   const std::size_t bytes = SizeBound(command);
   const std::size_t held = sizeof write + std::max(bytes, write.command.bytes().size());
-  const bool redirects = !leads && host.replica().leader().has_value();
-  const bool only_shard = host.depth() == 0 && worker_.root_depth() == 0;
+  const bool redirects = !leads && context.replica().leader().has_value();
+  const bool only_shard = context.depth() == 0 && worker_.root_depth() == 0;
   if (!redirects && !exempt && !budget_.Admits(shard, held, timeout, only_shard)) {
     return write.reply.Send(Overloaded());
   }
@@ -44,7 +45,7 @@ void WriteAdmission::Write(ShardHost& host, Duration timeout, PendingWrite&& wri
   if (leads && !exempt && gate_.Concerns(shard, bytes)) {
     return WaitForGate(timeout, std::move(write));
   }
-  space_gate_.Write(host, std::move(write));
+  space_gate_.Write(replica, std::move(write));
 }
 
 void WriteAdmission::WaitForGate(Duration timeout, PendingWrite&& write) {
@@ -54,8 +55,8 @@ void WriteAdmission::WaitForGate(Duration timeout, PendingWrite&& write) {
     if (!admitted) return write.reply.Send(Overloaded());
     write.reply.gate_bytes = bytes;
     write.reply.gate_entered = worker_.executor().Now();
-    const auto host = worker_.FindShard(write.reply.shard);
-    if (host) return space_gate_.Write(*host, std::move(write));
+    const auto replica = shards_.Find(write.reply.shard);
+    if (replica) return space_gate_.Write(*replica, std::move(write));
     write.reply.Send({.code = Errc::kStaleMap, .detail = "the shard moved off this node"});
   };
   const Instant now = worker_.executor().Now();

@@ -5,7 +5,7 @@
 #include <cstddef>
 
 #include "kv/base/scope.h"
-#include "server/node/common/node_config.h"
+#include "server/node/replica/context/shard_table.h"
 #include "server/node/replica/write/pending_write.h"
 #include "server/node/worker/space_gate.h"
 #include "server/node/worker/write_budget.h"
@@ -15,12 +15,12 @@ namespace decree::node {
 
 class WriteAdmission final : private WriteObserver {
  public:
-  WriteAdmission(Worker& worker, const NodeConfig& config);
+  WriteAdmission(WorkerEnv& worker, ShardTable<ShardReplica> shards);
   WriteAdmission(const WriteAdmission&) = delete;
   WriteAdmission& operator=(const WriteAdmission&) = delete;
 
-  // Passes the write to the host, now or later, or answers it. `timeout` is the caller's.
-  void Write(ShardHost& host, Duration timeout, PendingWrite&& write);
+  // Passes the write to the replica, now or later, or answers it. `timeout` is the caller's.
+  void Write(ShardReplica& replica, Duration timeout, PendingWrite&& write);
   void RefuseWaiting() { gate_.TurnAllAway(); }
   SpaceGate& space_gate() { return space_gate_; }
 
@@ -30,7 +30,8 @@ class WriteAdmission final : private WriteObserver {
   bool OnLockWait(WriteReply& reply) override;
   void Leave(const WriteReply& reply);
 
-  Worker& worker_;
+  WorkerEnv& worker_;
+  const ShardTable<ShardReplica> shards_;
   WriteGate gate_;
   SpaceGate space_gate_;
   WriteBudget budget_;  // a write that has waited for a lock says nothing about load, and leaves it

@@ -13,16 +13,16 @@ namespace {
 
 constexpr ReplicaKey kKey{HostCluster::kShard, ReplicaId{1}};
 
-Result<std::shared_ptr<ShardHost>> TryOpen(HostCluster& cluster, store::Disk& disk,
+Result<std::shared_ptr<KvShard>> TryOpen(HostCluster& cluster, store::Disk& disk,
                                            ReplicaKey key = kKey) {
-  auto stored = ShardHost::Load(disk, key, cluster.Genesis(1),
+  auto stored = LoadReplica<store::KvMachine>(disk, key, cluster.Genesis(1),
                                 MachineFactory(store::KvMachine::Open), disk.OpenRows(key));
   if (!stored) return stored.error();
   cluster.node(1).AddDisk(disk);
-  return ShardHost::Open(cluster.node(1), cluster.node(1).driver, disk, key, *std::move(stored));
+  return OpenShard<KvShard>(cluster.node(1), cluster.node(1).driver, disk, key, *std::move(stored));
 }
 
-void ExpectRefused(const Result<std::shared_ptr<ShardHost>>& opened, const std::string& directory) {
+void ExpectRefused(const Result<std::shared_ptr<KvShard>>& opened, const std::string& directory) {
   ASSERT_FALSE(opened);
   EXPECT_EQ(opened.error(), Errc::kCorruption);
   EXPECT_NE(opened.error().detail().find(directory), std::string::npos) << opened.error().detail();
@@ -33,7 +33,7 @@ TEST(LostRowsTest, RowsMissingBelowTheTrimmedLogAreRefused) {
   cluster.node(1).config_.flush_bytes = 4096;
   cluster.OpenVoters(1);
   for (int i = 0; i < 1500; ++i) cluster.Put("key", std::string(100, 'x'));
-  ASSERT_GT(cluster.Leader()->replica().trimmed(), Slot{500});
+  ASSERT_GT(cluster.Leader()->host().replica().trimmed(), Slot{500});
   cluster.node(1).Crash();
   store::MemDisk& disk = *cluster.node(1).disk;
   ASSERT_TRUE(disk.RemoveRows(kKey));
@@ -45,7 +45,7 @@ TEST(LostRowsTest, RowsMissingOverAWholeLogAreReplayed) {
   HostCluster cluster(1);
   cluster.OpenVoters(1);
   cluster.Put("key", "value");
-  cluster.node(1).host->Flush();
+  cluster.node(1).host->log().Flush();
   cluster.executor().RunFor(1s);
   cluster.node(1).Crash();
   ASSERT_TRUE(cluster.node(1).disk->RemoveRows(kKey));
@@ -56,7 +56,7 @@ TEST(LostRowsTest, RowsMissingOverAWholeLogAreReplayed) {
 TEST(LostRowsTest, AGapBelowTheWatermarkIsRefused) {
   HostCluster cluster(1);
   store::MemDisk& disk = *cluster.node(1).disk;
-  ASSERT_FALSE(TryOpen(cluster, disk)->get()->closed());
+  ASSERT_FALSE(TryOpen(cluster, disk)->get()->host().closed());
   consensus::Persist record = store::VoteRecord(5, 1, "v");
   record.watermark = Slot{5};
   disk.log().Append(kKey, record, [](const Status&) {});
@@ -75,8 +75,9 @@ TEST(LostRowsTest, LostRowsOfAnInstalledSnapshotAreRefused) {
   add.epoch = Epoch{1};
   add.member = {ReplicaId{4}, NodeId{4}};
   ASSERT_EQ(cluster.Change(add).code, Errc::kOk);
-  ASSERT_TRUE(cluster.executor().RunUntil(
-      [&] { return cluster.node(4).host->facts().applied == cluster.Leader()->facts().applied; }));
+  ASSERT_TRUE(cluster.executor().RunUntil([&] {
+    return cluster.node(4).host->facts().applied == cluster.Leader()->host().facts().applied;
+  }));
   cluster.Put("one more", "record that carries the trim");
   cluster.executor().RunFor(1s);
   cluster.node(4).Crash();

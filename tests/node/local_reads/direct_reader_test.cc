@@ -71,7 +71,7 @@ TEST(DirectReaderTest, ShutBeforeAnotherIsToldToLead) {
   HostCluster cluster(3);
   cluster.OpenVoters(3);
   ASSERT_EQ(Verdict(cluster.Put(HostCluster::OwnKey("a"), "1")).code, Errc::kOk);
-  ShardHost* leader = cluster.AwaitLeader();
+  KvShard* leader = cluster.AwaitLeader();
   HostNode& node = cluster.NodeOf(*leader);
   ASSERT_EQ(ReadAt(node, "a"), "1");
   bool told = false;
@@ -80,7 +80,7 @@ TEST(DirectReaderTest, ShutBeforeAnotherIsToldToLead) {
     told = true;
     EXPECT_EQ(ReadAt(node, "a"), "declined");
   };
-  leader->GiveUpLeadership();
+  leader->host().GiveUpLeadership();
   ASSERT_TRUE(cluster.executor().RunUntil([&] { return told; }));
 }
 
@@ -109,9 +109,9 @@ TEST(DirectReaderTest, ClosingDoesNotWaitForAReader) {
   LocalShard::Pin pin = cluster.node(1).local_shard(HostCluster::kShard)->Read();
   ASSERT_EQ(Verdict(cluster.Put(HostCluster::OwnKey("a"), "2")).code, Errc::kOk);
   cluster.node(1).host->Close();
-  EXPECT_TRUE(cluster.node(1).host->HasReaders());
+  EXPECT_TRUE(cluster.node(1).shard->HasDirectReaders());
   pin.reset();
-  EXPECT_FALSE(cluster.node(1).host->HasReaders());
+  EXPECT_FALSE(cluster.node(1).shard->HasDirectReaders());
 }
 
 TEST(DirectReaderTest, ALockHoldsAfterARestart) {

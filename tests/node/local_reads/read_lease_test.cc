@@ -34,7 +34,7 @@ class FollowerReadTest : public LockingFixture {
   }
   std::string GetOnWorker(const std::string& key) {
     const Pending get = NewPending();
-    holder_.host->Read({key}, ReplyTo(get));
+    holder_.shard->reads().Read(ReadRequest{key}, ReplyTo(get));
     return ValueOf(get->value());
   }
   bool Scans(std::uint32_t limit, bool reverse = false) {
@@ -59,7 +59,7 @@ TEST_F(FollowerReadTest, AReceivedWriteKeepsOnlyItsOwnKeyFromBeingRead) {
 
 TEST_F(FollowerReadTest, AHolderNamesItsLeaderInAnAnswer) {
   const Pending get = NewPending();
-  holder_.host->Read({Key("a")}, ReplyTo(get));
+  holder_.shard->reads().Read(ReadRequest{Key("a")}, ReplyTo(get));
   EXPECT_EQ(ValueOf(get->value()), "1");
   EXPECT_EQ(get->value().leader, cluster_.NodeOf(Leader()).node());
 }
@@ -127,9 +127,9 @@ TEST_F(FollowerReadTest, AWriteOutwaitsAHolderThatIsCutOffAndIsCounted) {
 
 TEST_F(FollowerReadTest, AStoppingNodeReleasesItsLease) {
   holder_.SetFollowerReads(false);
-  ASSERT_TRUE(holder_.host->ReleaseReadLease());
+  ASSERT_TRUE(holder_.shard->ReleaseReadLease());
   Pass(1ms);
-  EXPECT_FALSE(holder_.host->ReleaseReadLease());
+  EXPECT_FALSE(holder_.shard->ReleaseReadLease());
   holder_.cut_off = true;
   cluster_.Put(Key("a"), "2");
   EXPECT_EQ(cluster_.NodeOf(Leader()).times().writes_delayed_by_holders, 0U);
@@ -139,7 +139,7 @@ TEST_F(FollowerReadTest, AStoppingNodeReleasesItsLease) {
 TEST_F(FollowerReadTest, AHolderWhoseReadsHangGivesUpItsLease) {
   holder_.cold = true;
   holder_.read_delay = 1min;
-  holder_.host->Read({Key("cold")}, ReplyTo(NewPending()));
+  holder_.shard->reads().Read(ReadRequest{Key("cold")}, ReplyTo(NewPending()));
   for (int i = 0; i < 100; ++i) {
     holder_.local_shard(HostCluster::kShard)->Count(ReadPath::kWorker);
     Pass(100ms);
@@ -171,9 +171,10 @@ TEST_F(FollowerReadTest, AFollowerThatIsBehindGetsNoFirstLease) {
   Pass(15s);
   holder_.deaf = true;
   EXPECT_EQ(Verdict(cluster_.Put(Key("a"), "2")).code, Errc::kOk);
-  const ShardHost& host = *cluster_.AwaitLeader();
+  const ReplicaHost& host = cluster_.AwaitLeader()->host();
   const consensus::Replica& leader = host.replica();
-  const ReplicaContext context(holder_, *holder_.disk, host.key(), leader);
+  const ReplicaContext context(holder_, *holder_.disk, host.key(), leader,
+                               cluster_.AwaitLeader()->machine());
   LeaseGate gate(context, leader);
   const consensus::Member follower = *leader.config().Find(holder_.host->key().replica);
   EXPECT_FALSE(gate.Admit(follower));
@@ -183,15 +184,14 @@ TEST_F(FollowerReadTest, AFollowerThatIsBehindGetsNoFirstLease) {
 }
 
 TEST_F(FollowerReadTest, ALateFollowerGetsLeasesOnlyIfTheOtherIsLateToo) {
-  const ShardHost& host = *cluster_.AwaitLeader();
+  const ReplicaHost& host = cluster_.AwaitLeader()->host();
   HostNode& leader = cluster_.NodeOf(Leader());
-  const ReplicaContext context(leader, *leader.disk, host.key(), host.replica());
-  LeaseGate gate(context, host.replica());
+  LeaseGate gate(host.context(), host.replica());
   std::vector<consensus::Member> followers = host.replica().config().voters;
   std::erase_if(followers, [&](const auto& voter) { return voter.node == leader.node(); });
   const auto lag = [&](const consensus::Member& follower, Duration time) {
     Pass(time);
-    leader.peer(follower.node).OnVoteDue(context.Now() - time, context.Now(), true);
+    leader.peer(follower.node).OnVoteDue(host.context().Now() - time, host.context().Now(), true);
   };
   lag(followers.at(0), 300ms);
   EXPECT_FALSE(gate.Admit(followers[0]));
@@ -203,7 +203,7 @@ TEST_F(FollowerReadTest, ALateFollowerGetsLeasesOnlyIfTheOtherIsLateToo) {
 }
 
 TEST_F(FollowerReadTest, TheShardSleepsOnceNobodyReads) {
-  EXPECT_GE(holder_.host->local_reads(), 100U);
+  EXPECT_GE(holder_.shard->MeasureUsage().local_reads, 100U);
   Pass(15s);
   EXPECT_TRUE(holder_.host->replica().asleep());
 }
@@ -216,31 +216,31 @@ class ColdReadRulesTest : public FollowerReadTest, public testing::WithParamInte
   void PutCold(std::uint64_t ttl_ms = 0) {
     cluster_.Write({.key = Key("b"), .value = "stored", .ttl_ms = ttl_ms});
     Pass(5ms);
-    for (const auto& [id, node] : cluster_.nodes()) node->host->Flush();
+    for (const auto& [id, node] : cluster_.nodes()) node->host->log().Flush();
     Pass(7ms);
     for (const auto& [id, node] : cluster_.nodes()) {
       node->cold = true;
-      auto& machine = dynamic_cast<store::KvMachine&>(node->host->machine());
+      auto& machine = node->shard->machine();
       machine.SetLeader(false);  // which would keep its heads
       machine.Rest();
       EXPECT_TRUE(store::WouldBlock(machine.TryHead(Key("b"))));
     }
   }
-  static Pending StartRead(ShardHost& host) {
+  static Pending StartRead(KvShard& host) {
     const Pending read = NewPending();
     const std::string key = Key("b");
     switch (GetParam()) {
       case KindOfRead::kGet:
-        host.Read({key}, ReplyTo(read));
+        host.reads().Read(ReadRequest{key}, ReplyTo(read));
         break;
       case KindOfRead::kMultiGet:
-        host.ReadMany({{key}}, ReplyTo(read));
+        host.reads().ReadMany({{key}}, ReplyTo(read));
         break;
       case KindOfRead::kBatch:
-        host.ReadBatch({.ops = {{BatchOpKind::kGet, key}}}, ReplyTo(read), 2s);
+        host.reads().ReadBatch({.ops = {{BatchOpKind::kGet, key}}}, ReplyTo(read), 2s);
         break;
       case KindOfRead::kScan:
-        host.Scan(ScanRequest{.prefix = key}, ReplyTo(read));
+        host.reads().Scan(ScanRequest{.prefix = key}, ReplyTo(read));
         break;
     }
     return read;
@@ -253,7 +253,7 @@ class ColdReadRulesTest : public FollowerReadTest, public testing::WithParamInte
   }
   void ExpectHolderDeclines() {
     EXPECT_EQ(holder_.GetDirectly(Key("b")), "declined");
-    EXPECT_EQ(OutcomeOf(StartRead(*holder_.host)), "not_leader");
+    EXPECT_EQ(OutcomeOf(StartRead(*holder_.shard)), "not_leader");
   }
 };
 INSTANTIATE_TEST_SUITE_P(Each, ColdReadRulesTest,
@@ -263,7 +263,7 @@ INSTANTIATE_TEST_SUITE_P(Each, ColdReadRulesTest,
 TEST_P(ColdReadRulesTest, AHolderAnswersBesideAWriteOfAnotherKey) {
   PutCold(10'000);
   ReceiveOnly({.key = Key("x")});
-  EXPECT_EQ(OutcomeOf(StartRead(*holder_.host)), "stored");
+  EXPECT_EQ(OutcomeOf(StartRead(*holder_.shard)), "stored");
 }
 
 TEST_P(ColdReadRulesTest, AReceivedDeleteStopsAHolder) {
@@ -285,7 +285,7 @@ TEST_P(ColdReadRulesTest, NoReplicaAnswersAfterItsLease) {
   Pass(leader.config_.consensus.lease);
   for (HostNode* node : {&leader, &holder_}) {
     EXPECT_EQ(node->GetDirectly(Key("b")), "declined");
-    EXPECT_NE(OutcomeOf(StartRead(*node->host)), "stored");
+    EXPECT_NE(OutcomeOf(StartRead(*node->shard)), "stored");
   }
 }
 
@@ -333,11 +333,11 @@ TEST_F(FollowerReadTest, LeasesReturnAfterATransferToADeadFollower) {
   for (const auto& [id, node] : cluster_.nodes()) {
     if (node.get() == &leader || node.get() == &holder_) continue;
     node->cut_off = true;
-    leader.host->Change({ChangeKind::kTransferLeader,
-                         {},
-                         leader.host->replica().config().epoch,
-                         {node->host->key().replica, id}},
-                        ReplyTo(transfer));
+    leader.host->membership().Start({ChangeKind::kTransferLeader,
+                                     {},
+                                     leader.host->replica().config().epoch,
+                                     {node->host->key().replica, id}},
+                                    ReplyTo(transfer));
   }
   for (int i = 0; i < 150; ++i) {
     holder_.local_shard(HostCluster::kShard)->Count(ReadPath::kWorker);

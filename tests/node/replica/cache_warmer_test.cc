@@ -38,7 +38,7 @@ TEST_F(CacheWarmerTest, TheSuccessorReadsTheSampleWhileTheOldLeaderStillServes) 
   const Instant asked = cluster_.executor().Now();
   ASSERT_EQ(TransferTo(successor), Errc::kOk);
   EXPECT_TRUE(successor.host->leading());
-  EXPECT_EQ(successor.host->operations(), CacheWarmer::kMaxKeys);
+  EXPECT_EQ(successor.shard->MeasureUsage().operations, CacheWarmer::kMaxKeys);
   EXPECT_GE(told.value_or(asked) - asked, successor.read_delay);
 }
 
@@ -46,7 +46,7 @@ TEST_F(CacheWarmerTest, FewerKeysAreReadIfValuesAreLarge) {
   Serve(10, std::string(60'000, 'v'));
   HostNode& successor = cluster_.Follower();
   ASSERT_EQ(TransferTo(successor), Errc::kOk);
-  EXPECT_EQ(successor.host->operations(), 2u);
+  EXPECT_EQ(successor.shard->MeasureUsage().operations, 2u);
 }
 
 TEST_F(CacheWarmerTest, AnUnansweredWarmUpDoesNotBlockTheTransfer) {

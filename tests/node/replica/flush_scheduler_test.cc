@@ -122,7 +122,7 @@ class HostMemoryTest : public ::testing::Test {
   HostMemoryTest() {
     for (auto& [id, node] : cluster_.nodes()) node->config_.memory.unflushed_bytes = kLimitBytes;
     cluster_.OpenVoters(3);
-    leader_ = &cluster_.node(cluster_.AwaitLeader()->key().replica.value);
+    leader_ = &cluster_.node(cluster_.AwaitLeader()->host().key().replica.value);
   }
   // Another replica of the worker, which cannot flush.
   static void Occupy(HostNode& node) {
@@ -130,8 +130,8 @@ class HostMemoryTest : public ::testing::Test {
     node.flush_scheduler().Update(KeyOfShard(99), {2 * kLimitBytes, 0});
   }
   void StartLargeWrite() {
-    leader_->host->Write({.key = "large", .value = std::string(kLimitBytes / 2, 'v')},
-                         [this](const RpcResponse& response) { outcome_ = response.code; });
+    leader_->shard->Write({.key = "large", .value = std::string(kLimitBytes / 2, 'v')},
+                          [this](const RpcResponse& response) { outcome_ = response.code; });
   }
 
   std::optional<Errc> outcome_;
@@ -168,7 +168,7 @@ TEST_F(HostMemoryTest, ALeaderThatGetsNoMemoryTransfersLeadership) {
   StartLargeWrite();
   cluster_.executor().RunFor(5s);
   EXPECT_EQ(outcome_, Errc::kNotLeader);
-  EXPECT_NE(cluster_.AwaitLeader(), leader_->host.get());
+  EXPECT_NE(cluster_.AwaitLeader(), leader_->shard.get());
 }
 
 TEST_F(HostMemoryTest, AFollowerThatCannotStoreAWriteIsNotSentItAgainAndAgain) {

@@ -31,7 +31,7 @@ class FrameBoundTest : public testing::Test {
 
   // 30 MiB, all waiting at once.
   void WriteAll() {
-    ShardHost* leader = cluster_.AwaitLeader();
+    KvShard* leader = cluster_.AwaitLeader();
     std::size_t answered = 0;
     constexpr std::size_t kWrites = 15;
     for (std::size_t i = 0; i < kWrites; ++i) {
@@ -60,20 +60,20 @@ TEST_F(FrameBoundTest, AcceptsOfTheLargestCommandsFit) {
 }
 
 TEST_F(FrameBoundTest, WhatALaggingMemberLearnsFits) {
-  HostNode& behind = cluster_.node(cluster_.AwaitLeader()->key().replica.value % 3 + 1);
+  HostNode& behind = cluster_.node(cluster_.AwaitLeader()->host().key().replica.value % 3 + 1);
   cluster_.executor().RunFor(100ms);  // it asks to learn only if it has made no progress lately
   behind.cut_off = true;
   WriteAll();
   behind.cut_off = false;
   ASSERT_TRUE(cluster_.executor().RunUntil(
-      [&] { return behind.host->facts().applied == cluster_.Leader()->facts().applied; }));
+      [&] { return behind.host->facts().applied == cluster_.Leader()->host().facts().applied; }));
   EXPECT_GT(Largest<consensus::Learned>(), 2 * kMaxValueBytes);
   ExpectAllFit();
 }
 
 TEST_F(FrameBoundTest, PromisesOfTheLargestVotesFit) {
-  ShardHost* old = cluster_.AwaitLeader();
-  HostNode& cut = cluster_.node(static_cast<std::uint32_t>(old->key().replica.value));
+  KvShard* old = cluster_.AwaitLeader();
+  HostNode& cut = cluster_.node(static_cast<std::uint32_t>(old->host().key().replica.value));
   // Votes that are not chosen: the leader's Accepts leave, and then nothing reaches it any more.
   for (char filler : {'a', 'b', 'c', 'd'})
     old->Write(LargestCas(filler), [](const RpcResponse&) {});

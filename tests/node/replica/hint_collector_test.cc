@@ -15,12 +15,12 @@ class HintCollectorTest : public ::testing::Test {
     leader_ = cluster_.AwaitLeader();
     for (auto& [id, node] : cluster_.nodes()) {
       node->cold = true;
-      if (node->host.get() != leader_) node->read_delay = 1h;
+      if (node->shard.get() != leader_) node->read_delay = 1h;
     }
   }
   bool FollowerKeepsUp() {
     cluster_.executor().RunFor(500ms);
-    return cluster_.Follower().host->facts().applied == leader_->facts().applied;
+    return cluster_.Follower().host->facts().applied == leader_->host().facts().applied;
   }
   void Put(const std::string& key) {
     Command command;
@@ -29,7 +29,7 @@ class HintCollectorTest : public ::testing::Test {
   }
 
   HostCluster cluster_;
-  ShardHost* leader_ = nullptr;
+  KvShard* leader_ = nullptr;
   std::vector<RpcResponse> answers_;
 };
 

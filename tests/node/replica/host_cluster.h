@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "server/node/local_reads/direct_reader.h"
-#include "server/node/replica/shard_host.h"
-#include "server/node/worker/snapshot_server.h"
+#include "server/node/replica/kv_shard.h"
+#include "server/node/snapshot/transfer_server.h"
 #include "tests/support/mem_disk.h"
 
 namespace decree::node {
@@ -87,15 +87,15 @@ class HostNode : private WithNodeResources, public HostEnv, public HostOwner {
                  std::function<void(Result<CommandResult>)> done) override {
     shard_calls.push_back({shard, *Decode<Command>(body), std::move(done)});
   }
-  void HostChanged(ShardHost&) override {}
-  void ReplaceRows(ShardHost& host, std::unique_ptr<store::Staging> rows) override;
-  void HostDamaged(ShardHost&, const Error&) override {}
-  void HostFailed(ShardHost&, const Error& error) override { failure = error; }
+  void HostChanged(ReplicaHost&) override {}
+  void ReplaceRows(ReplicaHost& host, std::unique_ptr<store::Staging> rows) override;
+  void HostDamaged(ReplicaHost&, const Error&) override {}
+  void HostFailed(ReplicaHost&, const Error& error) override { failure = error; }
 
   void Handle(const RpcRequest& request, RpcReply reply);
   void OpenReplica(ReplicaId replica, const consensus::Config& genesis);
-  void Open(ReplicaId replica, const consensus::Config& genesis, ShardHost::Rows rows,
-            bool from_snapshot = false);
+  void Open(ReplicaId replica, const consensus::Config& genesis, OpenedRows rows,
+            bool transferred = false);
   void Crash();  // power loss: the host is gone, unsynced writes too
 
   struct OtherShardCall {
@@ -105,11 +105,13 @@ class HostNode : private WithNodeResources, public HostEnv, public HostOwner {
   };
   std::vector<OtherShardCall> shard_calls;  // for the test to answer
   ReplicaDriver driver{executor(), *this};
-  std::shared_ptr<ShardHost> host;
+  std::shared_ptr<KvShard> shard;
+  std::shared_ptr<ReplicaHost> host;  // of that shard
   std::unique_ptr<store::MemDisk> disk;
   NodeConfig& config_ = state.config;
-  MachineFactory factory =
-      MachineFactory(store::KvMachine::Open);  // of replicas opened from now on
+  // If set, replicas that are opened from now on apply their slots through its result.
+  std::function<std::unique_ptr<store::StateMachine>(std::unique_ptr<store::KvMachine>)> wrap;
+  MachineFactory<store::KvMachine> factory = store::KvMachine::Open;  // likewise
   std::optional<Error> failure;
   bool cut_off = false;
   bool deaf = false;                // hears nothing, but is heard
@@ -124,14 +126,14 @@ class HostNode : private WithNodeResources, public HostEnv, public HostOwner {
   Errc snapshot_refusal = Errc::kUnavailable;
   bool refuses_chunks = false;
   int chunks_to_lose = 0;  // requests for them
-  void ForgetSnapshots() { snapshots_.Clear(); }
-  std::size_t snapshots_open() const { return snapshots_.open(); }
+  void ForgetSnapshots() { transfers_.checkpoints().Clear(); }
+  std::size_t snapshots_open() { return transfers_.checkpoints().open().size(); }
 
  private:
   store::MemDiskOptions DiskOptions();
   HostCluster* cluster_;
   NodeId id_;
-  SnapshotServer snapshots_;
+  TransferServer transfers_{*this};
 };
 
 class HostCluster {
@@ -165,13 +167,13 @@ class HostCluster {
   void OpenVoters(std::uint32_t voters) {
     for (std::uint32_t i = 1; i <= voters; ++i) node(i).OpenReplica(ReplicaId{i}, Genesis(voters));
   }
-  ShardHost* Leader() {
+  KvShard* Leader() {
     for (auto& [id, node] : nodes_) {
-      if (node->host && !node->cut_off && node->host->leading()) return node->host.get();
+      if (node->host && !node->cut_off && node->host->leading()) return node->shard.get();
     }
     return nullptr;
   }
-  ShardHost* AwaitLeader() {
+  KvShard* AwaitLeader() {
     EXPECT_TRUE(executor_.RunUntil([this] { return Leader() != nullptr; })) << "no leader";
     return Leader();
   }
@@ -183,18 +185,18 @@ class HostCluster {
     return Write(std::move(command));
   }
   RpcResponse Write(Command command) {
-    return Await([&](ShardHost& leader, RpcReply reply) {
+    return Await([&](KvShard& leader, RpcReply reply) {
       leader.Write(std::move(command), std::move(reply));
     });
   }
   RpcResponse Get(const std::string& key) {
-    return Await([&](ShardHost& leader, RpcReply reply) {
-      leader.Read(ReadRequest{key, Consistency::kLinearizable}, std::move(reply));
+    return Await([&](KvShard& leader, RpcReply reply) {
+      leader.reads().Read(ReadRequest{key, Consistency::kLinearizable}, std::move(reply));
     });
   }
   RpcResponse Change(const ChangeMembers& change) {
-    return Await([&](ShardHost& leader, RpcReply reply) {
-      leader.Change(ChangeMembers(change), std::move(reply));
+    return Await([&](KvShard& leader, RpcReply reply) {
+      leader.host().membership().Start(ChangeMembers(change), std::move(reply));
     });
   }
   // A shell of replica `id` on node `id`, and the decree that makes it a learner.
@@ -215,7 +217,7 @@ class HostCluster {
     seal.epoch = Epoch{1};
     NodeId removed;
     for (std::uint32_t i = 1; i <= 3; ++i) {
-      const bool leads = AwaitLeader()->key().replica == ReplicaId{i};
+      const bool leads = AwaitLeader()->host().key().replica == ReplicaId{i};
       if (!leads && !removed) {
         removed = NodeId{i};
       } else {
@@ -227,18 +229,18 @@ class HostCluster {
     return seal;
   }
   bool CaughtUp(std::uint32_t id) {
-    return Leader() && node(id).host->facts().applied == Leader()->facts().applied;
+    return Leader() && node(id).host->facts().applied == Leader()->host().facts().applied;
   }
-  HostNode& NodeOf(const ShardHost& host) {
-    return node(static_cast<std::uint32_t>(host.key().replica.value));
+  HostNode& NodeOf(const KvShard& shard) {
+    return node(static_cast<std::uint32_t>(shard.host().key().replica.value));
   }
   // Some node whose replica does not lead.
   HostNode& Follower() {
-    const ReplicaId leader = AwaitLeader()->key().replica;
+    const ReplicaId leader = AwaitLeader()->host().key().replica;
     return node(leader == ReplicaId{1} ? 2 : 1);
   }
-  RpcResponse Await(const std::function<void(ShardHost&, RpcReply)>& ask) {
-    ShardHost* leader = AwaitLeader();
+  RpcResponse Await(const std::function<void(KvShard&, RpcReply)>& ask) {
+    KvShard* leader = AwaitLeader();
     auto answer = std::make_shared<std::optional<RpcResponse>>();
     if (!leader) return RpcResponse{Errc::kUnavailable, "no leader", {}, {}, {}, 0, {}};
     ask(*leader, [answer](RpcResponse response) { *answer = std::move(response); });
@@ -328,29 +330,30 @@ inline void HostNode::Handle(const RpcRequest& request, RpcReply reply) {
     reply({snapshot_refusal, "told to refuse", {}, {}, {}, 0, {}});
   } else if (request.method == Method::kSnapshotOpen) {
     ++snapshots_opened;
-    snapshots_.Open(*host, *Decode<SnapshotOpen>(request.body), *this, std::move(reply));
+    transfers_.Open(host->sender(), *Decode<SnapshotOpen>(request.body), std::move(reply));
   } else if (request.method == Method::kSnapshotRead && refuses_chunks) {
     reply({Errc::kUnavailable, "told to refuse", {}, {}, {}, 0, {}});
   } else if (request.method == Method::kSnapshotRead) {
     ++snapshots_read;
-    snapshots_.Read(*Decode<SnapshotRead>(request.body), *this, std::move(reply));
+    transfers_.checkpoints().Read(*Decode<SnapshotRead>(request.body), std::move(reply));
   } else if (request.method == Method::kReadMany) {
-    host->ReadMany(*Decode<ReadManyRequest>(request.body), std::move(reply));
+    shard->reads().ReadMany(*Decode<ReadManyRequest>(request.body), std::move(reply));
   } else {
-    snapshots_.Close(Decode<SnapshotClose>(request.body)->id);
+    transfers_.checkpoints().Close(Decode<SnapshotClose>(request.body)->id);
     reply({});
   }
 }
 
 // As Control and Worker do it: behind the records of the former life.
-inline void HostNode::ReplaceRows(ShardHost& closed, std::unique_ptr<store::Staging> rows) {
+inline void HostNode::ReplaceRows(ReplicaHost& closed, std::unique_ptr<store::Staging> rows) {
   const ReplicaKey key = closed.key();
   const std::shared_ptr<store::Staging> received = std::move(rows);
   disk->log().Append(key, {}, [this, key, received](const Status& status) {
     ASSERT_TRUE(status) << status.error().ToString();
     disk->RunInBackground([this, key, received] {
       host.reset();
-      auto installed = ShardHost::Install(*disk, key, *received);
+      shard.reset();
+      auto installed = TransferReceiver::Install(*disk, key, *received);
       if (!installed) failure = installed.error();
       if (installed) Open(key.replica, {}, std::move(installed), true);
     });
@@ -362,22 +365,29 @@ inline void HostNode::OpenReplica(ReplicaId replica, const consensus::Config& ge
 }
 
 inline void HostNode::Open(ReplicaId replica, const consensus::Config& genesis,
-                           ShardHost::Rows rows, bool from_snapshot) {
+                           OpenedRows rows, bool transferred) {
   const ReplicaKey key{HostCluster::kShard, replica};
-  auto stored = ShardHost::Load(*disk, key, genesis, factory, std::move(rows));
+  auto stored =
+      LoadReplica<store::KvMachine>(*disk, key, genesis, factory, std::move(rows));
   ASSERT_TRUE(stored) << stored.error().ToString();
-  stored->from_snapshot = from_snapshot;
-  auto opened = ShardHost::Open(*this, driver, *disk, key, *std::move(stored));
-  ASSERT_TRUE(opened) << opened.error().ToString();
-  host = *opened;
-  host->Start();
+  store::KvMachine& kv = *stored->machine;
+  std::unique_ptr<store::StateMachine> machine =
+      wrap ? wrap(std::move(stored->machine)) : std::move(stored->machine);
+  auto recovered = RecoverReplica(
+      *this, *disk, key,
+      {std::move(stored->rows), std::move(machine), std::move(stored->log), transferred});
+  ASSERT_TRUE(recovered) << recovered.error().ToString();
+  shard = std::make_shared<KvShard>(*this, driver, *std::move(recovered), kv);
+  host = {shard, &shard->host()};
+  shard->Start();
 }
 
 inline void HostNode::Crash() {
-  snapshots_.Clear();
+  transfers_.checkpoints().Clear();
   host->Close();
   auto reborn = disk->Crash(DiskOptions());
   host.reset();
+  shard.reset();
   disk = std::move(reborn);
   AddDisk(*disk);
 }

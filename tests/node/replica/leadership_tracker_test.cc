@@ -19,19 +19,20 @@ class ElectionWaitTest : public ::testing::Test {
     ChangeMembers transfer;
     transfer.kind = ChangeKind::kTransferLeader;
     transfer.member = {successor_->host->key().replica, successor_->node()};
-    old_->Change(std::move(transfer), [this](RpcResponse r) { transferred_ = std::move(r); });
-    ASSERT_TRUE(cluster_.executor().RunUntil([this] { return !old_->leading(); }));
+    old_->host().membership().Start(std::move(transfer),
+                                    [this](RpcResponse r) { transferred_ = std::move(r); });
+    ASSERT_TRUE(cluster_.executor().RunUntil([this] { return !old_->host().leading(); }));
     old_->Write(Command{CommandKind::kPut, {}, "k", "w", {}, 0},
                 [this](RpcResponse r) { answers_.push_back(std::move(r)); });
-    old_->Read(ReadRequest{"k", Consistency::kLinearizable},
-               [this](RpcResponse r) { answers_.push_back(std::move(r)); });
+    old_->reads().Read(ReadRequest{"k", Consistency::kLinearizable},
+                       [this](RpcResponse r) { answers_.push_back(std::move(r)); });
   }
   bool AwaitAnswers() {
     return cluster_.executor().RunUntil([this] { return answers_.size() == 2 && transferred_; });
   }
 
   HostCluster cluster_{3};
-  ShardHost* old_ = nullptr;
+  KvShard* old_ = nullptr;
   HostNode* successor_ = nullptr;
   std::vector<RpcResponse> answers_;
   std::optional<RpcResponse> transferred_;
@@ -63,7 +64,7 @@ TEST_F(ElectionWaitTest, RequestsAreRefusedIfTheElectionDoesNotEnd) {
 }
 
 TEST_F(ElectionWaitTest, ClosingAnswersHeldRequests) {
-  old_->Close();
+  old_->host().Close();
   ASSERT_EQ(answers_.size(), 2u);
   for (const RpcResponse& answer : answers_) EXPECT_EQ(answer.code, Errc::kUnavailable);
 }
@@ -79,8 +80,9 @@ TEST(FailedTransferTest, TheAnswerTellsHowLongWritesWereHeld) {
   transfer.kind = ChangeKind::kTransferLeader;
   transfer.member = {target.host->key().replica, target.node()};
   std::optional<RpcResponse> answer;
-  ShardHost* leader = cluster.AwaitLeader();
-  leader->Change(std::move(transfer), [&](RpcResponse response) { answer = std::move(response); });
+  KvShard* leader = cluster.AwaitLeader();
+  leader->host().membership().Start(std::move(transfer),
+                                    [&](RpcResponse response) { answer = std::move(response); });
   const Instant asked = cluster.executor().Now();
   Verdict(cluster.Put("k", "held"));
   const Duration held = cluster.executor().Now() - asked;

@@ -71,11 +71,12 @@ class LogArchiveFaultTest : public testing::Test, public HostLoop {
   void WakeUp() override {}
   RpcResponse Redirect() override { return {}; }
   bool AwaitsLeader() const override { return false; }
+  void ApplyWaiting() override {}
   void Fail(const Error& error) override { ADD_FAILURE() << error; }
 
   const consensus::Replica& OpenReplica() {
     cluster_.OpenVoters(1);
-    return cluster_.AwaitLeader()->replica();
+    return cluster_.AwaitLeader()->host().replica();
   }
   static consensus::Decree DecreeAt(std::uint64_t slot) {
     return {.payload = std::make_shared<const std::string>(std::to_string(slot))};
@@ -119,7 +120,11 @@ class LogArchiveFaultTest : public testing::Test, public HostLoop {
   HostCluster cluster_{2};
   HostNode& node_ = cluster_.node(2);  // has no replica, so its faults hit only the archive
   store::MemDisk& disk_ = *node_.disk;
-  ReplicaContext context_{node_, *node_.disk, {HostCluster::kShard, ReplicaId{1}}, OpenReplica()};
+  ReplicaContext context_{node_,
+                          *node_.disk,
+                          {HostCluster::kShard, ReplicaId{1}},
+                          OpenReplica(),
+                          cluster_.AwaitLeader()->machine()};
   LogArchive archive_{context_, *this, disk_,
                       [this] { reported_bytes_ = archive_.unwritten_bytes(); }};
 };

@@ -40,13 +40,13 @@ class RangeReaderTest : public testing::Test {
   void ExpectEqualReplicas() {
     RunFor(2s);
     for (auto& [id, node] : cluster_.nodes()) {
-      EXPECT_EQ(node->host->facts().applied, leader_->facts().applied) << id.value;
-      EXPECT_EQ(node->host->facts().apply_hash, leader_->facts().apply_hash) << id.value;
+      EXPECT_EQ(node->host->facts().applied, leader_->host().facts().applied) << id.value;
+      EXPECT_EQ(node->host->facts().apply_hash, leader_->host().facts().apply_hash) << id.value;
     }
   }
 
   HostCluster cluster_{3};
-  ShardHost* leader_ = nullptr;
+  KvShard* leader_ = nullptr;
   std::vector<Errc> codes_;
 };
 
@@ -90,7 +90,7 @@ TEST_F(RangeReaderTest, AWriteAfterTheHintFailsTheCheck) {
 
 TEST_F(RangeReaderTest, ALongReadKeepsItsLeaderAndItsChangesThroughSleep) {
   Commit(Fill(60, 1'000'000));
-  ASSERT_TRUE(cluster_.executor().RunUntil([this] { return leader_->replica().asleep(); }));
+  ASSERT_TRUE(cluster_.executor().RunUntil([this] { return leader_->host().replica().asleep(); }));
   cluster_.Put("r/0", "v");
   ExpectAnswers({Errc::kPreconditionFailed});
 }
@@ -143,7 +143,7 @@ TEST_F(RangeReaderTest, AtLevel4EveryReplicaReads) {
   Commit(Fill());
   ExpectAnswers({Errc::kOk});
   RunFor(2s);
-  EXPECT_LT(cluster_.Follower().host->facts().applied, leader_->facts().applied);
+  EXPECT_LT(cluster_.Follower().host->facts().applied, leader_->host().facts().applied);
 }
 
 }  // namespace

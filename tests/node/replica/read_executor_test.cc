@@ -1,7 +1,7 @@
 // Reads and writes of a shard whose rows are on disk only.
 #include <gtest/gtest.h>
 
-#include "server/node/replica/shard_host.h"
+#include "server/node/replica/kv_shard.h"
 #include "tests/node/replica/host_cluster.h"
 
 namespace decree::node {
@@ -18,7 +18,7 @@ class ColdRowsTest : public ::testing::Test {
     Verdict(cluster_.Put("a", "1"));
     Verdict(cluster_.Put("b", "2"));
     cluster_.executor().RunFor(1s);
-    for (std::uint32_t id = 1; id <= 3; ++id) cluster_.node(id).host->Flush();
+    for (std::uint32_t id = 1; id <= 3; ++id) cluster_.node(id).host->log().Flush();
     cluster_.executor().RunFor(1s);
     for (std::uint32_t id = 1; id <= 3; ++id) {
       cluster_.node(id).Crash();  // forgets the heads of recent writes
@@ -37,13 +37,13 @@ class ColdRowsTest : public ::testing::Test {
   }
   Answer StartGet(const std::string& key) {
     Answer answer;
-    leader_->host->Read({key}, Into(answer));
+    leader_->shard->reads().Read(ReadRequest{key}, Into(answer));
     cluster_.executor().RunFor(10ms);
     return answer;
   }
   Answer StartPut(const std::string& key, const std::string& value) {
     Answer answer;
-    leader_->host->Write({.key = key, .value = value}, Into(answer));
+    leader_->shard->Write({.key = key, .value = value}, Into(answer));
     cluster_.executor().RunFor(10ms);
     return answer;
   }
@@ -68,7 +68,7 @@ TEST_F(ColdRowsTest, ASlowReadDelaysNoOtherRead) {
 TEST_F(ColdRowsTest, AKeyThatIsPutWhileItsRangeIsMeasuredIsNotSkipped) {
   const auto start_scan = [this] {
     Answer answer;
-    leader_->host->Scan(ScanRequest{.prefix = "queue/"}, Into(answer));
+    leader_->shard->reads().Scan(ScanRequest{.prefix = "queue/"}, Into(answer));
     cluster_.executor().RunFor(10ms);
     return answer;
   };
@@ -84,8 +84,8 @@ TEST_F(ColdRowsTest, AKeyThatIsPutWhileItsRangeIsMeasuredIsNotSkipped) {
 TEST_F(ColdRowsTest, AGetThatMissedInlineDoesNotSearchTheMemoryAgain) {
   Verdict(cluster_.Put("warm", "1"));
   ASSERT_EQ(ValueOf(cluster_.Get("warm")), "1");
-  ASSERT_TRUE(leader_->host->TryRead({"warm"}).has_value());
-  ASSERT_FALSE(leader_->host->TryRead({"a"}).has_value());
+  ASSERT_TRUE(leader_->shard->reads().TryRead({"warm"}).has_value());
+  ASSERT_FALSE(leader_->shard->reads().TryRead({"a"}).has_value());
   leader_->cold = false;  // so a second search would answer at once
   EXPECT_TRUE(StartGet("b")->has_value());
   const Answer missed = StartGet("a");
@@ -97,8 +97,8 @@ TEST_F(ColdRowsTest, AGetThatMissedInlineDoesNotSearchTheMemoryAgain) {
 TEST_F(ColdRowsTest, AGetThatMissedInlineSeesALaterWrite) {
   Verdict(cluster_.Put("warm", "1"));
   ASSERT_EQ(ValueOf(cluster_.Get("warm")), "1");
-  ASSERT_TRUE(leader_->host->TryRead({"warm"}).has_value());
-  ASSERT_FALSE(leader_->host->TryRead({"a"}).has_value());
+  ASSERT_TRUE(leader_->shard->reads().TryRead({"warm"}).has_value());
+  ASSERT_FALSE(leader_->shard->reads().TryRead({"a"}).has_value());
   Verdict(cluster_.Put("a", "2"));
   EXPECT_EQ(ValueOf(Await(StartGet("a"))), "2");
 }
@@ -106,8 +106,8 @@ TEST_F(ColdRowsTest, AGetThatMissedInlineSeesALaterWrite) {
 TEST_F(ColdRowsTest, AScanAndAMultiGetSeeOneState) {
   Answer scan;
   Answer many;
-  leader_->host->Scan(ScanRequest{}, Into(scan));
-  leader_->host->ReadMany({{"a", "b"}}, Into(many));
+  leader_->shard->reads().Scan(ScanRequest{}, Into(scan));
+  leader_->shard->reads().ReadMany({{"a", "b"}}, Into(many));
   cluster_.executor().RunFor(10ms);
   leader_->read_delay = 1ms;
   Verdict(cluster_.Put("b", "later"));
@@ -146,7 +146,8 @@ TEST_F(ColdRowsTest, ClosingAnswersPendingReadsOnce) {
 TEST_F(ColdRowsTest, TheQueueOfReadsIsBounded) {
   int refused = 0;
   for (int i = 0; i < 4100; ++i) {
-    leader_->host->Read({"a"}, [&](const RpcResponse& r) { refused += r.code == Errc::kBusy; });
+    leader_->shard->reads().Read(ReadRequest{"a"},
+                                 [&](const RpcResponse& r) { refused += r.code == Errc::kBusy; });
   }
   cluster_.executor().RunFor(1s);
   EXPECT_EQ(refused, 4);

@@ -28,57 +28,59 @@ class ReplicaDriverTest : public testing::Test {
     leader_->Write({.key = "a", .value = value},
                    [this](const RpcResponse& response) { codes_.push_back(response.code); });
   }
-  bool ReadsAtOnce() { return leader_->TryRead({"a", Consistency::kLinearizable}).has_value(); }
+  bool ReadsAtOnce() {
+    return leader_->reads().TryRead({"a", Consistency::kLinearizable}).has_value();
+  }
 
   HostCluster cluster_{3};
-  ShardHost* leader_ = nullptr;
+  KvShard* leader_ = nullptr;
   int accepts_ = 0;
   std::vector<Errc> codes_;
 };
 
 TEST_F(ReplicaDriverTest, TheWritesOfATurnShareASlot) {
-  const Slot before = leader_->replica().chosen();
+  const Slot before = leader_->host().replica().chosen();
   for (int i = 0; i < 5; ++i) Put("1");
-  EXPECT_EQ(leader_->replica().inflight(), 0U);
+  EXPECT_EQ(leader_->host().replica().inflight(), 0U);
   cluster_.executor().RunFor(10ms);
   EXPECT_EQ(codes_, std::vector(5, Errc::kOk));
-  EXPECT_EQ(leader_->replica().chosen(), before.Next());
+  EXPECT_EQ(leader_->host().replica().chosen(), before.Next());
   EXPECT_EQ(accepts_, 2);
 }
 
 TEST_F(ReplicaDriverTest, AHostThatClosesBeforeThePassSendsAndWritesNothing) {
-  const Slot slot = leader_->replica().chosen().Next();
+  const Slot slot = leader_->host().replica().chosen().Next();
   Put("1");
-  leader_->Close();
+  leader_->host().Close();
   cluster_.executor().RunFor(10ms);
   EXPECT_EQ(codes_, std::vector{Errc::kUnavailable});
   EXPECT_EQ(accepts_, 0);
-  EXPECT_EQ(leader_->replica().VoteAt(slot), nullptr);
+  EXPECT_EQ(leader_->host().replica().VoteAt(slot), nullptr);
 }
 
 TEST_F(ReplicaDriverTest, AHostThatClosesBeforeTheSyncIsNotToldOfIt) {
-  const Slot before = leader_->replica().chosen();
+  const Slot before = leader_->host().replica().chosen();
   Put("1");
   ASSERT_TRUE(cluster_.executor().RunUntil([&] { return accepts_ > 0; }));
-  leader_->Close();
+  leader_->host().Close();
   cluster_.executor().RunFor(10ms);
   EXPECT_EQ(codes_, std::vector{Errc::kOutcomeUnknown});
-  EXPECT_EQ(leader_->replica().chosen(), before);
+  EXPECT_EQ(leader_->host().replica().chosen(), before);
 }
 
 TEST_F(ReplicaDriverTest, ADrivenReplicaIsReportedOnce) {
   ReplicaDriver& driver = cluster_.NodeOf(*leader_).driver;
-  EXPECT_EQ(driver.TakeChanged(), std::vector{leader_->key()});
+  EXPECT_EQ(driver.TakeChanged(), std::vector{leader_->host().key()});
   EXPECT_TRUE(driver.TakeChanged().empty());
   Verdict(cluster_.Put("a", "1"));
-  EXPECT_EQ(driver.TakeChanged(), std::vector{leader_->key()});
+  EXPECT_EQ(driver.TakeChanged(), std::vector{leader_->host().key()});
 }
 
 TEST_F(ReplicaDriverTest, AGetNeedsNoPassUntilTheLeaseEnds) {
   ASSERT_EQ(ValueOf(cluster_.Get("a")), "0");
   ASSERT_TRUE(ReadsAtOnce());
   cluster_.NodeOf(*leader_).cut_off = true;
-  const Instant end = leader_->replica().LeaseUntil().value();
+  const Instant end = leader_->host().replica().LeaseUntil().value();
   cluster_.executor().RunFor(end - cluster_.executor().Now() - 1ns);
   EXPECT_TRUE(ReadsAtOnce());
   cluster_.executor().RunFor(1ns);
@@ -87,7 +89,7 @@ TEST_F(ReplicaDriverTest, AGetNeedsNoPassUntilTheLeaseEnds) {
 
 TEST_F(ReplicaDriverTest, LeasedGetsKeepAShardAwake) {
   for (int i = 0; i < 300; ++i) {
-    ASSERT_FALSE(leader_->replica().asleep());
+    ASSERT_FALSE(leader_->host().replica().asleep());
     ASSERT_EQ(ValueOf(cluster_.Get("a")), "0");
     cluster_.executor().RunFor(100ms);
   }

@@ -12,16 +12,16 @@ TEST(RequestedCompactionTest, EachIdCompactsOnceAndKeepsItsResult) {
   cluster.OpenVoters(1);
   Verdict(cluster.Put("key", std::string(1000, 'v')));
   const HostNode& node = cluster.node(1);
-  EXPECT_FALSE(node.host->Compact(7).finished);
-  EXPECT_FALSE(node.host->Compact(7).finished);
+  EXPECT_FALSE(node.host->compaction().Poll(7).finished);
+  EXPECT_FALSE(node.host->compaction().Poll(7).finished);
   cluster.executor().RunFor(1s);
-  const CompactProgress progress = node.host->Compact(7);
+  const CompactProgress progress = node.host->compaction().Poll(7);
   EXPECT_TRUE(progress.finished);
   EXPECT_EQ(progress.error, "");
   EXPECT_GE(progress.bytes_before, 1000U);
   EXPECT_GE(progress.bytes_after, 1000U);
   EXPECT_EQ(node.disk->compactions(), 1U);
-  EXPECT_FALSE(node.host->Compact(8).finished);
+  EXPECT_FALSE(node.host->compaction().Poll(8).finished);
   EXPECT_EQ(node.disk->compactions(), 2U);
 }
 

@@ -37,14 +37,9 @@ class WatchedMachine : public store::StateMachine {
   Change change_;
 };
 
-MachineFactory Watched(std::vector<Slot>& applied, WatchedMachine::Change change = nullptr) {
-  return [&applied, change](
-             store::Engine& engine,
-             const consensus::Config& genesis) -> Result<std::unique_ptr<store::StateMachine>> {
-    auto inner = store::KvMachine::Open(engine, genesis);
-    if (!inner) return inner.error();
-    return std::unique_ptr<store::StateMachine>(
-        std::make_unique<WatchedMachine>(std::move(*inner), applied, change));
+auto Watched(std::vector<Slot>& applied, WatchedMachine::Change change = nullptr) {
+  return [&applied, change](std::unique_ptr<store::KvMachine> inner) {
+    return std::make_unique<WatchedMachine>(std::move(inner), applied, change);
   };
 }
 
@@ -75,12 +70,12 @@ TEST(ScenarioHostTest, Scenario16_ACrashBetweenApplyAndWatermarkAppliesNothingTw
     std::vector<Slot> applied;
     HostCluster cluster(1);
     HostNode& node = cluster.node(1);
-    node.factory = Watched(applied);
+    node.wrap = Watched(applied);
     cluster.OpenVoters(1);
     Verdict(cluster.Write(Open(7)));
     const CommandResult first = Verdict(cluster.Put("k", "1", {7, 1, 1}));
     if (rows_are_ahead) {
-      node.host->Flush();
+      node.host->log().Flush();
       cluster.executor().RunFor(100ms);
     }
     const store::MachineFacts before = node.host->facts();
@@ -105,7 +100,7 @@ TEST(ScenarioHostTest, Scenario16_ACrashBetweenApplyAndWatermarkAppliesNothingTw
 TEST(ScenarioHostTest, Scenario21_AnApplyThatIsNotDeterministicIsFoundByDigest) {
   std::vector<Slot> ignored;
   HostCluster cluster(3);
-  cluster.node(3).factory = Watched(ignored, [](CommandBatch& batch) {
+  cluster.node(3).wrap = Watched(ignored, [](CommandBatch& batch) {
     for (Command& command : batch.commands) {
       if (command.key == "clock") command.value += " by the local clock";
     }
@@ -139,10 +134,10 @@ TEST(ScenarioHostTest, Scenario44_ASnapshotCarriesMembersAndSessionsExactlyAtIts
   const CommandResult first = Verdict(cluster.Put("k", "at the slot", {7, 1, 1}));
   cluster.AddLearner(4);
   const Slot marked{Verdict(cluster.Write(Mark())).version};
-  ShardHost& leader = *cluster.AwaitLeader();
-  ASSERT_EQ(leader.facts().applied, marked);
-  ShardHost::SnapshotFiles files;
-  leader.OpenSnapshot(ReplicaId{4}, [&](Result<ShardHost::SnapshotFiles> opened) {
+  KvShard& leader = *cluster.AwaitLeader();
+  ASSERT_EQ(leader.host().facts().applied, marked);
+  TransferSender::Files files;
+  leader.host().sender().Open(ReplicaId{4}, [&](Result<TransferSender::Files> opened) {
     ASSERT_TRUE(opened);
     files = *opened;
   });
@@ -168,7 +163,7 @@ TEST(ScenarioHostTest, Scenario44_ASnapshotCarriesMembersAndSessionsExactlyAtIts
   EXPECT_TRUE(facts.config.IsLearner(ReplicaId{4}));
   EXPECT_EQ(facts.sessions, 1u);
   EXPECT_EQ(*store::DigestRows(*engine->View(), facts.hidden().DigestSkip()),
-            leader.Describe().digests.back().digest);
+            leader.host().Describe().digests.back().digest);
   // The session is whole: a retry of what it did is answered from it, at the next slot.
   auto machine = *store::KvMachine::Open(*engine, {});
   Command again{CommandKind::kPut, {7, 1, 1, 0}, "k", "at the slot", {}, 0};
@@ -203,7 +198,7 @@ class SessionTest : public testing::Test {
 
 TEST_F(SessionTest, Scenario45_ARetryAtANewLeaderGetsTheSameResultAndIsNotExecuted) {
   const CommandResult unheard = WriteWithoutAnAnswer();
-  ShardHost* old = cluster_.AwaitLeader();
+  KvShard* old = cluster_.AwaitLeader();
   cluster_.NodeOf(*old).cut_off = true;
   ASSERT_TRUE(cluster_.executor().RunUntil([&] { return cluster_.Leader() != nullptr; }));
   ASSERT_NE(cluster_.Leader(), old);
@@ -218,16 +213,16 @@ TEST_F(SessionTest, Scenario46_ARetryAtTheReplicaThatCameByAMoveIsDeduplicated) 
   NodeId removed;
   ASSERT_EQ(cluster_.Change(cluster_.SealFor(4, &removed)).code, Errc::kOk);
   ASSERT_TRUE(cluster_.executor().RunUntil([&] {
-    return cluster_.Leader() && cluster_.Leader()->Describe().config.epoch == Epoch{2} &&
-           cluster_.Leader()->Describe().epoch_started;
+    return cluster_.Leader() && cluster_.Leader()->host().Describe().config.epoch == Epoch{2} &&
+           cluster_.Leader()->host().Describe().epoch_started;
   }));
   cluster_.node(removed.value).cut_off = true;
-  for (int tries = 0; cluster_.AwaitLeader()->key().replica != ReplicaId{4} && tries < 20;
+  for (int tries = 0; cluster_.AwaitLeader()->host().key().replica != ReplicaId{4} && tries < 20;
        ++tries) {
-    cluster_.AwaitLeader()->GiveUpLeadership();
+    cluster_.AwaitLeader()->host().GiveUpLeadership();
     cluster_.executor().RunFor(600ms);
   }
-  ASSERT_EQ(cluster_.AwaitLeader()->key().replica, ReplicaId{4});
+  ASSERT_EQ(cluster_.AwaitLeader()->host().key().replica, ReplicaId{4});
   ExpectTheRetryIsAnsweredAndNotExecuted(unheard);
 }
 

@@ -2,15 +2,15 @@
 #include <gtest/gtest.h>
 
 #include "kv/base/frame.h"
-#include "server/node/replica/shard_host.h"
+#include "server/node/replica/kv_shard.h"
 #include "tests/node/replica/host_cluster.h"
 
 namespace decree::node {
 namespace {
 
 RpcResponse ReadMany(HostCluster& cluster, const std::vector<std::string>& keys) {
-  return cluster.Await([&](ShardHost& leader, RpcReply reply) {
-    leader.ReadMany(ReadManyRequest{keys}, std::move(reply));
+  return cluster.Await([&](KvShard& leader, RpcReply reply) {
+    leader.reads().ReadMany(ReadManyRequest{keys}, std::move(reply));
   });
 }
 
@@ -37,7 +37,7 @@ TEST(ManyReadsTest, AnswersInTheOrderOfTheKeysAndNamesAbsentOnes) {
 TEST(ManyReadsTest, SeesAllKeysAtOneMoment) {
   HostCluster cluster(3);
   cluster.OpenVoters(3);
-  ShardHost* leader = cluster.AwaitLeader();
+  KvShard* leader = cluster.AwaitLeader();
   std::vector<RpcResponse> answers;
   int written = 0;
   for (int i = 0; i < 200; ++i) {
@@ -47,7 +47,7 @@ TEST(ManyReadsTest, SeesAllKeysAtOneMoment) {
       both.ops.push_back({BatchOpKind::kPut, key, std::to_string(i), {}, 0});
     }
     leader->Write(std::move(both), [&](const RpcResponse&) { ++written; });
-    leader->ReadMany(ReadManyRequest{{"a", "b"}},
+    leader->reads().ReadMany(ReadManyRequest{{"a", "b"}},
                      [&](RpcResponse response) { answers.push_back(std::move(response)); });
     if (i % 3 == 0) cluster.executor().RunOne();
   }
@@ -78,15 +78,15 @@ TEST(ManyReadsTest, OnlyTheLeaderServesThemUnlessTheyMayBeStale) {
   cluster.OpenVoters(3);
   Verdict(cluster.Put("a", "1"));
   cluster.executor().RunFor(1s);
-  const ReplicaId leader = cluster.AwaitLeader()->key().replica;
+  const ReplicaId leader = cluster.AwaitLeader()->host().key().replica;
   std::optional<RpcResponse> answer;
   const auto keep = [&](RpcResponse response) { answer = std::move(response); };
   HostNode& follower = cluster.Follower();
-  follower.host->ReadMany(ReadManyRequest{{"a"}}, keep);
+  follower.shard->reads().ReadMany(ReadManyRequest{{"a"}}, keep);
   ASSERT_TRUE(answer);
   EXPECT_EQ(answer->code, Errc::kNotLeader);
   EXPECT_EQ(answer->leader, NodeId{static_cast<std::uint32_t>(leader.value)});
-  follower.host->ReadMany(ReadManyRequest{{"a"}, Consistency::kStale}, keep);
+  follower.shard->reads().ReadMany(ReadManyRequest{{"a"}, Consistency::kStale}, keep);
   EXPECT_EQ(RowsOf(*answer).at(0).value, "1");
 }
 

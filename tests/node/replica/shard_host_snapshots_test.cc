@@ -6,7 +6,7 @@
 namespace decree::node {
 namespace {
 
-class ShardHostSnapshotsTest : public testing::Test {
+class ReplicaHostSnapshotsTest : public testing::Test {
  protected:
   void Open(std::uint64_t kept_log_bytes) {
     for (auto& [id, node] : cluster_.nodes()) {
@@ -27,7 +27,7 @@ class ShardHostSnapshotsTest : public testing::Test {
     lagging.cut_off = true;
     Put(1200);
     cluster_.executor().RunFor(1s);
-    EXPECT_GT(cluster_.Leader()->replica().trimmed(), lagging.host->facts().applied);
+    EXPECT_GT(cluster_.Leader()->host().replica().trimmed(), lagging.host->facts().applied);
     lagging.cut_off = false;
     return lagging;
   }
@@ -64,7 +64,7 @@ class ShardHostSnapshotsTest : public testing::Test {
     HostNode& leader = Source();
     Command mark;
     mark.kind = CommandKind::kMark;
-    leader.host->Write(std::move(mark), [](const RpcResponse& answer) {
+    leader.shard->Write(std::move(mark), [](const RpcResponse& answer) {
       EXPECT_EQ(answer.code, Errc::kOk) << answer.detail;
     });
     const auto digested = [](HostNode& node) { return node.host->Describe().digests; };
@@ -79,7 +79,7 @@ class ShardHostSnapshotsTest : public testing::Test {
 };
 
 // The leader's log has forgotten what it lacks, the next one's has not.
-TEST_F(ShardHostSnapshotsTest, Scenario14_ASnapshotBehindWhatIsKnownIsIgnored) {
+TEST_F(ReplicaHostSnapshotsTest, Scenario14_ASnapshotBehindWhatIsKnownIsIgnored) {
   Open(0);
   HostNode& source = Source();
   HostNode& lagging = cluster_.Follower();
@@ -88,21 +88,23 @@ TEST_F(ShardHostSnapshotsTest, Scenario14_ASnapshotBehindWhatIsKnownIsIgnored) {
   }
   lagging.background_delay = 1s;
   VoterTakesASnapshot();
-  const std::shared_ptr<ShardHost> host = lagging.host;
+  const std::shared_ptr<ReplicaHost> host = lagging.host;
   source.host->GiveUpLeadership();
-  const auto followed = [&] { return host->fetching() && cluster_.CaughtUp(lagging.node().value); };
+  const auto followed = [&] {
+    return host->receiver().fetch() && cluster_.CaughtUp(lagging.node().value);
+  };
   ASSERT_TRUE(cluster_.executor().RunUntil(followed));
-  ASSERT_TRUE(cluster_.executor().RunUntil([&] { return !host->fetching(); }));
+  ASSERT_TRUE(cluster_.executor().RunUntil([&] { return !host->receiver().fetch(); }));
   cluster_.executor().RunFor(5s);
   EXPECT_FALSE(host->closed());
   EXPECT_EQ(lagging.host, host) << "the rows that came are behind its own";
 }
 
-TEST_F(ShardHostSnapshotsTest, AFlushOfTheRowsThatWereReplacedIsNoFaultOfTheDisk) {
+TEST_F(ReplicaHostSnapshotsTest, AFlushOfTheRowsThatWereReplacedIsNoFaultOfTheDisk) {
   Open(0);
   HostNode& lagging = VoterTakesASnapshot();
   lagging.background_delay = 1s;
-  lagging.host->Flush();
+  lagging.host->log().Flush();
   lagging.background_delay = 1ms;
   ASSERT_TRUE(
       cluster_.executor().RunUntil([&] { return cluster_.CaughtUp(lagging.node().value); }, 500ms));
@@ -115,7 +117,7 @@ TEST_F(ShardHostSnapshotsTest, AFlushOfTheRowsThatWereReplacedIsNoFaultOfTheDisk
 }
 
 // P8: our rows are closed, and what they held unflushed is gone.
-TEST_F(ShardHostSnapshotsTest, AnInstallationThatFailsTakesTheDiskOut) {
+TEST_F(ReplicaHostSnapshotsTest, AnInstallationThatFailsTakesTheDiskOut) {
   Open(0);
   HostNode& lagging = VoterTakesASnapshot();
   lagging.background_delay = 50ms;
@@ -132,27 +134,28 @@ TEST_F(ShardHostSnapshotsTest, AnInstallationThatFailsTakesTheDiskOut) {
 }
 
 // Seal, step 4: the log is pinned until the member streams, however long it takes to install.
-TEST_F(ShardHostSnapshotsTest, TheLogIsKeptUntilTheMemberReports) {
+TEST_F(ReplicaHostSnapshotsTest, TheLogIsKeptUntilTheMemberReports) {
   Open(std::uint64_t{256} << 20);
   cluster_.AddLearner(4);
   AwaitFrozen();
-  const Slot frozen = cluster_.Leader()->facts().applied;
+  const Slot frozen = cluster_.Leader()->host().facts().applied;
   cluster_.node(4).background_delay = 1s;
   Put(1500);
-  EXPECT_LE(cluster_.Leader()->replica().trimmed(), frozen);
+  EXPECT_LE(cluster_.Leader()->host().replica().trimmed(), frozen);
   ASSERT_TRUE(cluster_.executor().RunUntil([&] { return cluster_.CaughtUp(4); }));
   EXPECT_EQ(Source().snapshots_opened, 1);
   cluster_.node(4).background_delay = 1ms;
   cluster_.executor().RunFor(3s);  // its last slow write
   Put(1000);
-  EXPECT_GT(cluster_.Leader()->replica().trimmed(), frozen) << "and no longer";
+  EXPECT_GT(cluster_.Leader()->host().replica().trimmed(), frozen) << "and no longer";
 }
 
-TEST_F(ShardHostSnapshotsTest, AVoterSoonRepeatsALostRequestForASnapshot) {
+TEST_F(ReplicaHostSnapshotsTest, AVoterSoonRepeatsALostRequestForASnapshot) {
   Open(0);
   HostNode& source = Source();
   HostNode& lagging = VoterFallsBehind();
-  ASSERT_TRUE(cluster_.executor().RunUntil([&] { return lagging.host->fetching(); }));
+  ASSERT_TRUE(
+      cluster_.executor().RunUntil([&] { return lagging.host->receiver().fetch() != nullptr; }));
   source.deaf = true;
   cluster_.executor().RunFor(10ms);
   source.deaf = false;
@@ -161,7 +164,7 @@ TEST_F(ShardHostSnapshotsTest, AVoterSoonRepeatsALostRequestForASnapshot) {
                                            4 * source.config_.consensus.election_max));
 }
 
-TEST_F(ShardHostSnapshotsTest, AVoterAlsoRepeatsASecondLostRequest) {
+TEST_F(ReplicaHostSnapshotsTest, AVoterAlsoRepeatsASecondLostRequest) {
   Open(0);
   HostNode& source = Source();
   source.config_.snapshots_from_followers = false;
@@ -172,7 +175,7 @@ TEST_F(ShardHostSnapshotsTest, AVoterAlsoRepeatsASecondLostRequest) {
   EXPECT_EQ(source.opens_to_lose, 0);
 }
 
-TEST_F(ShardHostSnapshotsTest, AVoterWaitsLongerForItsRepeatedRequest) {
+TEST_F(ReplicaHostSnapshotsTest, AVoterWaitsLongerForItsRepeatedRequest) {
   Open(0);
   HostNode& source = Source();
   HostNode& lagging = VoterFallsBehind();
@@ -186,7 +189,7 @@ TEST_F(ShardHostSnapshotsTest, AVoterWaitsLongerForItsRepeatedRequest) {
   EXPECT_EQ(source.snapshots_open(), 0u) << "the abandoned one is closed too";
 }
 
-TEST_F(ShardHostSnapshotsTest, AVoterWaitsForSlowChunksAfterALinkToAFollowerBroke) {
+TEST_F(ReplicaHostSnapshotsTest, AVoterWaitsForSlowChunksAfterALinkToAFollowerBroke) {
   Open(0);
   HostNode& source = Source();
   source.config_.inline_snapshot_bytes = 0;
@@ -208,7 +211,7 @@ TEST_F(ShardHostSnapshotsTest, AVoterWaitsForSlowChunksAfterALinkToAFollowerBrok
   EXPECT_EQ(source.snapshots_opened, 2);
 }
 
-TEST_F(ShardHostSnapshotsTest, ALearnerWaitsForASlowSource) {
+TEST_F(ReplicaHostSnapshotsTest, ALearnerWaitsForASlowSource) {
   Open(0);
   Put(300);
   HostNode& source = Source();
@@ -223,7 +226,7 @@ TEST_F(ShardHostSnapshotsTest, ALearnerWaitsForASlowSource) {
   EXPECT_EQ(source.snapshots_opened, 1);
 }
 
-TEST_F(ShardHostSnapshotsTest, ASnapshotThatNobodyReadsIsDropped) {
+TEST_F(ReplicaHostSnapshotsTest, ASnapshotThatNobodyReadsIsDropped) {
   Open(0);
   const SnapshotOpen open{Source().host->key(), ReplicaId{9}};
   Source().Handle({Method::kSnapshotOpen, HostCluster::kShard, 1000, Encode(open)},
@@ -233,7 +236,7 @@ TEST_F(ShardHostSnapshotsTest, ASnapshotThatNobodyReadsIsDropped) {
   EXPECT_EQ(Source().snapshots_open(), 0u) << "though nobody opens another one";
 }
 
-TEST_F(ShardHostSnapshotsTest, AHostThatClosesAnswersWhoWaitsForASnapshot) {
+TEST_F(ReplicaHostSnapshotsTest, AHostThatClosesAnswersWhoWaitsForASnapshot) {
   Open(0);
   HostNode& source = Source();
   source.background_delay = 1s;
@@ -247,7 +250,7 @@ TEST_F(ShardHostSnapshotsTest, AHostThatClosesAnswersWhoWaitsForASnapshot) {
   EXPECT_EQ(answer, Errc::kUnavailable);
 }
 
-TEST_F(ShardHostSnapshotsTest, AFetchThatFailsIsClosedAndSaysWhyOnce) {
+TEST_F(ReplicaHostSnapshotsTest, AFetchThatFailsIsClosedAndSaysWhyOnce) {
   Open(0);
   HostNode& target = cluster_.node(4);
   std::vector<std::string> lines;
@@ -268,57 +271,57 @@ TEST_F(ShardHostSnapshotsTest, AFetchThatFailsIsClosedAndSaysWhyOnce) {
 }
 
 // Calls to it would be waited for half a minute (a seed that hung: 2002).
-TEST_F(ShardHostSnapshotsTest, ASourceThatWentSilentIsLeftForAnother) {
+TEST_F(ReplicaHostSnapshotsTest, ASourceThatWentSilentIsLeftForAnother) {
   Open(0);
   cluster_.AddLearner(4);
   AwaitFrozen();
   HostNode& silent = Source();
   silent.deaf = true;
   const auto caught_up = [&] {
-    const ShardHost* leader = cluster_.Leader();
-    return leader != nullptr && leader != silent.host.get() && cluster_.CaughtUp(4);
+    const KvShard* leader = cluster_.Leader();
+    return leader != nullptr && leader != silent.shard.get() && cluster_.CaughtUp(4);
   };
   EXPECT_TRUE(cluster_.executor().RunUntil(caught_up, 4s));
 }
 
 // A paused move (Method::kReplicaStatus tells its target).
-TEST_F(ShardHostSnapshotsTest, WhileItIsHeldAReplicaTakesNoRows) {
+TEST_F(ReplicaHostSnapshotsTest, WhileItIsHeldAReplicaTakesNoRows) {
   HostNode& target = LearnerTakesASnapshot();
-  target.host->SetFetchPace(FetchPace::Paused());
+  target.host->receiver().SetPace(FetchPace::Paused());
   cluster_.executor().RunFor(100ms);
   const std::uint64_t done = target.host->Describe().snapshot_bytes_done;
   for (int second = 0; second < 200; ++second) {
-    target.host->SetFetchPace(FetchPace::Paused());
+    target.host->receiver().SetPace(FetchPace::Paused());
     cluster_.executor().RunFor(1s);
   }
   EXPECT_EQ(target.host->Describe().snapshot_bytes_done, done);
   EXPECT_FALSE(target.host->Describe().has_snapshot);
-  target.host->SetFetchPace(FetchPace{});
+  target.host->receiver().SetPace(FetchPace{});
   ASSERT_TRUE(cluster_.executor().RunUntil([&] { return cluster_.CaughtUp(4); }));
   EXPECT_EQ(Source().snapshots_opened, 1) << "what had come did not come again";
 }
 
-TEST_F(ShardHostSnapshotsTest, AHoldThatNobodyRepeatsEnds) {
+TEST_F(ReplicaHostSnapshotsTest, AHoldThatNobodyRepeatsEnds) {
   HostNode& target = LearnerTakesASnapshot();
-  target.host->SetFetchPace(FetchPace::Paused());
+  target.host->receiver().SetPace(FetchPace::Paused());
   ASSERT_TRUE(cluster_.executor().RunUntil([&] { return cluster_.CaughtUp(4); }, 60s));
 }
 
 // A verification of gigabytes, say, while another member leads and offers to serve.
-TEST_F(ShardHostSnapshotsTest, WhatTheTargetItselfIsBusyWithIsNoSilenceOfTheSource) {
+TEST_F(ReplicaHostSnapshotsTest, WhatTheTargetItselfIsBusyWithIsNoSilenceOfTheSource) {
   HostNode& target = LearnerTakesASnapshot();
   HostNode& source = Source();
   target.background_delay = 4s;
   source.host->GiveUpLeadership();
   ASSERT_TRUE(cluster_.executor().RunUntil(
-      [&] { return cluster_.Leader() != nullptr && cluster_.Leader() != source.host.get(); }));
+      [&] { return cluster_.Leader() != nullptr && cluster_.Leader() != source.shard.get(); }));
   ASSERT_TRUE(cluster_.executor().RunUntil([&] { return cluster_.CaughtUp(4); }, 100s));
   int opened = 0;
   for (const auto& [id, node] : cluster_.nodes()) opened += node->snapshots_opened;
   EXPECT_EQ(opened, 1);
 }
 
-TEST_F(ShardHostSnapshotsTest, RowsTravelAtTheRateOfTheGates) {
+TEST_F(ReplicaHostSnapshotsTest, RowsTravelAtTheRateOfTheGates) {
   Open(0);
   Put(600);
   HostNode& target = cluster_.node(4);
@@ -334,7 +337,7 @@ TEST_F(ShardHostSnapshotsTest, RowsTravelAtTheRateOfTheGates) {
 }
 
 // Else a shard that lacks a quorum would wait as long as moves are slow.
-TEST_F(ShardHostSnapshotsTest, TheRowsOfAVoterWaitForNoMove) {
+TEST_F(ReplicaHostSnapshotsTest, TheRowsOfAVoterWaitForNoMove) {
   Open(0);
   for (auto& [id, node] : cluster_.nodes()) {
     node->gate().SetRate(1);
@@ -345,15 +348,15 @@ TEST_F(ShardHostSnapshotsTest, TheRowsOfAVoterWaitForNoMove) {
       cluster_.executor().RunUntil([&] { return cluster_.CaughtUp(lagging.node().value); }, 5s));
 }
 
-TEST_F(ShardHostSnapshotsTest, AVoterThatTakesRowsIsNotHeld) {
+TEST_F(ReplicaHostSnapshotsTest, AVoterThatTakesRowsIsNotHeld) {
   Open(0);
   HostNode& lagging = VoterTakesASnapshot();
-  lagging.host->SetFetchPace(FetchPace::Paused());
+  lagging.host->receiver().SetPace(FetchPace::Paused());
   ASSERT_TRUE(
       cluster_.executor().RunUntil([&] { return cluster_.CaughtUp(lagging.node().value); }, 5s));
 }
 
-TEST_F(ShardHostSnapshotsTest, ASourceWhoseDiskCarriesEnoughIsAskedAgain) {
+TEST_F(ReplicaHostSnapshotsTest, ASourceWhoseDiskCarriesEnoughIsAskedAgain) {
   Open(0);
   Put(600);
   HostNode& source = Source();
@@ -368,7 +371,7 @@ TEST_F(ShardHostSnapshotsTest, ASourceWhoseDiskCarriesEnoughIsAskedAgain) {
   EXPECT_EQ(source.snapshots_opened, 1);
 }
 
-TEST_F(ShardHostSnapshotsTest, AFetchThatIsDroppedIsClosed) {
+TEST_F(ReplicaHostSnapshotsTest, AFetchThatIsDroppedIsClosed) {
   Open(0);
   cluster_.AddLearner(4);
   AwaitFrozen();
@@ -379,7 +382,7 @@ TEST_F(ShardHostSnapshotsTest, AFetchThatIsDroppedIsClosed) {
 
 // ---- from a follower ----
 
-class FollowerSnapshotsTest : public ShardHostSnapshotsTest {
+class FollowerSnapshotsTest : public ReplicaHostSnapshotsTest {
  protected:
   void SetUp() override {
     for (auto& [id, node] : cluster_.nodes()) node->config_.snapshots_from_followers = true;
@@ -414,7 +417,7 @@ TEST_F(FollowerSnapshotsTest, TheLeaderKeepsItsLogMeanwhile) {
   for (auto& [id, node] : cluster_.nodes()) node->config_.kept_log_bytes = std::uint64_t{256} << 20;
   cluster_.AddLearner(4);
   AwaitFrozen();
-  const Slot frozen = cluster_.Leader()->facts().applied;
+  const Slot frozen = cluster_.Leader()->host().facts().applied;
   cluster_.node(4).background_delay = 45s;  // each write: together longer than a pin is kept idle
   Put(1500);
   for (int i = 0; i < 150; ++i) {
@@ -422,7 +425,7 @@ TEST_F(FollowerSnapshotsTest, TheLeaderKeepsItsLogMeanwhile) {
     Put(10);
   }
   ASSERT_FALSE(cluster_.CaughtUp(4));
-  EXPECT_LE(cluster_.Leader()->replica().trimmed(), frozen);
+  EXPECT_LE(cluster_.Leader()->host().replica().trimmed(), frozen);
   ASSERT_TRUE(CaughtUp());
   EXPECT_EQ(Source().snapshots_opened, 1);
 }
@@ -436,9 +439,9 @@ TEST_F(FollowerSnapshotsTest, AFollowerThatIsBehindIsNotNamed) {
   ASSERT_EQ(Serving().size(), 1u);
   ASSERT_NE(Serving()[0], &lagging);
   const ReplicaId other = Serving()[0]->host->key().replica;
-  EXPECT_TRUE(Source().host->FindSource(ReplicaId{4}, lagging.host->key().replica));
-  EXPECT_FALSE(Source().host->FindSource(ReplicaId{4}, other));
-  EXPECT_FALSE(Serving()[0]->host->FindSource(ReplicaId{4}, {})) << "it does not lead";
+  EXPECT_TRUE(Source().host->sender().FindSource(ReplicaId{4}, lagging.host->key().replica));
+  EXPECT_FALSE(Source().host->sender().FindSource(ReplicaId{4}, other));
+  EXPECT_FALSE(Serving()[0]->host->sender().FindSource(ReplicaId{4}, {})) << "it does not lead";
 }
 
 TEST_F(FollowerSnapshotsTest, AFollowerThatRefusesIsReplacedByTheLeader) {
@@ -451,7 +454,7 @@ TEST_F(FollowerSnapshotsTest, AFollowerThatRefusesIsReplacedByTheLeader) {
   EXPECT_TRUE(Serving().empty());
 }
 
-TEST_F(ShardHostSnapshotsTest, ALostChunkIsRequestedAgainSoon) {
+TEST_F(ReplicaHostSnapshotsTest, ALostChunkIsRequestedAgainSoon) {
   HostNode& learner = LearnerTakesASnapshot();
   for (auto& [id, node] : cluster_.nodes()) node->chunks_to_lose = 1;
   const Slot last = Source().host->facts().applied;
@@ -485,7 +488,7 @@ TEST_F(FollowerSnapshotsTest, AFollowerThatGoesSilentIsLeftForTheOtherOne) {
 
 // ---- small rows ----
 
-TEST_F(ShardHostSnapshotsTest, SmallRowsComeWithTheAnswer) {
+TEST_F(ReplicaHostSnapshotsTest, SmallRowsComeWithTheAnswer) {
   for (auto& [id, node] : cluster_.nodes()) node->config_.inline_snapshot_bytes = 1 << 20;
   Open(0);
   Put(300);
@@ -496,7 +499,7 @@ TEST_F(ShardHostSnapshotsTest, SmallRowsComeWithTheAnswer) {
   EXPECT_EQ(Source().snapshots_open(), 0u);
 }
 
-TEST_F(ShardHostSnapshotsTest, SmallRowsWaitForTheirTurnLikeOthers) {
+TEST_F(ReplicaHostSnapshotsTest, SmallRowsWaitForTheirTurnLikeOthers) {
   for (auto& [id, node] : cluster_.nodes()) node->config_.inline_snapshot_bytes = 1 << 20;
   Open(0);
   Put(300);
@@ -509,7 +512,7 @@ TEST_F(ShardHostSnapshotsTest, SmallRowsWaitForTheirTurnLikeOthers) {
 
 // ---- going on ----
 
-TEST_F(ShardHostSnapshotsTest, ASourceThatWasRestartedIsNotAskedForEverythingAgain) {
+TEST_F(ReplicaHostSnapshotsTest, ASourceThatWasRestartedIsNotAskedForEverythingAgain) {
   const std::uint64_t bytes = LearnerTakesHalf();
   HostNode& source = Source();
   const std::uint64_t taken = source.gate().taken();
@@ -519,7 +522,7 @@ TEST_F(ShardHostSnapshotsTest, ASourceThatWasRestartedIsNotAskedForEverythingAga
   EXPECT_LT(source.gate().taken() - taken, bytes * 3 / 4) << "what had come did not come again";
 }
 
-TEST_F(ShardHostSnapshotsTest, WhatHasChangedMeanwhileIsFetchedAnew) {
+TEST_F(ReplicaHostSnapshotsTest, WhatHasChangedMeanwhileIsFetchedAnew) {
   LearnerTakesHalf();
   HostNode& source = Source();
   HostNode& target = cluster_.node(4);

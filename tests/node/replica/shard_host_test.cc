@@ -1,4 +1,4 @@
-#include "server/node/replica/shard_host.h"
+#include "server/node/replica/kv_shard.h"
 
 #include <gtest/gtest.h>
 
@@ -7,7 +7,7 @@
 namespace decree::node {
 namespace {
 
-TEST(ShardHostTest, SingleVoterServesAtOnce) {
+TEST(ReplicaHostTest, SingleVoterServesAtOnce) {
   HostCluster cluster(1);
   cluster.OpenVoters(1);
   EXPECT_TRUE(Verdict(cluster.Put("k", "v1")).created);
@@ -16,7 +16,7 @@ TEST(ShardHostTest, SingleVoterServesAtOnce) {
   EXPECT_EQ(cluster.Get("absent").code, Errc::kNotFound);
 }
 
-TEST(ShardHostTest, AcknowledgedWritesSurvivePowerLossOfAll) {
+TEST(ReplicaHostTest, AcknowledgedWritesSurvivePowerLossOfAll) {
   HostCluster cluster(3);
   cluster.OpenVoters(3);
   for (int i = 0; i < 20; ++i) Verdict(cluster.Put("k" + std::to_string(i), std::to_string(i)));
@@ -27,12 +27,15 @@ TEST(ShardHostTest, AcknowledgedWritesSurvivePowerLossOfAll) {
   }
 }
 
-TEST(ShardHostTest, WritesGoOnWithoutTheLeader) {
+TEST(ReplicaHostTest, WritesGoOnWithoutTheLeader) {
   HostCluster cluster(3);
   cluster.OpenVoters(3);
   Verdict(cluster.Put("k", "before"));
-  const NodeId old =
-      cluster.AwaitLeader()->Describe().config.Find(cluster.Leader()->key().replica)->node;
+  const NodeId old = cluster.AwaitLeader()
+                         ->host()
+                         .Describe()
+                         .config.Find(cluster.Leader()->host().key().replica)
+                         ->node;
   cluster.node(old.value).cut_off = true;
   ASSERT_TRUE(cluster.executor().RunUntil([&] { return cluster.Leader() != nullptr; }));
   EXPECT_EQ(ValueOf(cluster.Get("k")), "before");
@@ -41,20 +44,22 @@ TEST(ShardHostTest, WritesGoOnWithoutTheLeader) {
   cluster.node(old.value).cut_off = false;
   EXPECT_TRUE(cluster.executor().RunUntil([&] {
     return !cluster.node(old.value).host->leading() &&
-           cluster.node(old.value).host->facts().applied == cluster.Leader()->facts().applied;
+           cluster.node(old.value).host->facts().applied ==
+               cluster.Leader()->host().facts().applied;
   }));
 }
 
-TEST(ShardHostTest, CutOffLeaderServesNoRead) {
+TEST(ReplicaHostTest, CutOffLeaderServesNoRead) {
   HostCluster cluster(3);
   cluster.OpenVoters(3);
   Verdict(cluster.Put("k", "old"));
-  ShardHost* old = cluster.AwaitLeader();
-  HostNode& cut = cluster.node(old->Describe().config.Find(old->key().replica)->node.value);
+  KvShard* old = cluster.AwaitLeader();
+  HostNode& cut =
+      cluster.node(old->host().Describe().config.Find(old->host().key().replica)->node.value);
   cut.cut_off = true;
   const auto read = [&] {
     std::optional<RpcResponse> answer;
-    old->Read(ReadRequest{"k", Consistency::kLinearizable},
+    old->reads().Read(ReadRequest{"k", Consistency::kLinearizable},
               [&](RpcResponse response) { answer = std::move(response); });
     EXPECT_TRUE(cluster.executor().RunUntil([&] { return answer.has_value(); }));
     return answer ? answer->code : Errc::kOutcomeUnknown;
@@ -64,7 +69,7 @@ TEST(ShardHostTest, CutOffLeaderServesNoRead) {
   EXPECT_NE(read(), Errc::kOk);
 }
 
-TEST(ShardHostTest, RetryUnderOneSessionExecutesOnce) {
+TEST(ReplicaHostTest, RetryUnderOneSessionExecutesOnce) {
   HostCluster cluster(3);
   cluster.OpenVoters(3);
   Command open;
@@ -77,15 +82,15 @@ TEST(ShardHostTest, RetryUnderOneSessionExecutesOnce) {
   EXPECT_TRUE(again.created);
 }
 
-TEST(ShardHostTest, FollowerNamesTheLeader) {
+TEST(ReplicaHostTest, FollowerNamesTheLeader) {
   HostCluster cluster(3);
   cluster.OpenVoters(3);
   Verdict(cluster.Put("k", "v"));
-  const ReplicaId leader = cluster.Leader()->key().replica;
+  const ReplicaId leader = cluster.Leader()->host().key().replica;
   for (auto& [id, node] : cluster.nodes()) {
     if (node->host->key().replica == leader) continue;
     RpcResponse answer;
-    node->host->Write(Command{}, [&](RpcResponse response) { answer = std::move(response); });
+    node->shard->Write(Command{}, [&](RpcResponse response) { answer = std::move(response); });
     EXPECT_EQ(answer.code, Errc::kNotLeader);
     EXPECT_EQ(answer.leader, NodeId{static_cast<std::uint32_t>(leader.value)});
   }
@@ -109,9 +114,9 @@ class SleepingHostTest : public testing::Test {
 
 TEST_F(SleepingHostTest, ItWakesUpForReadersAndWriters) {
   EXPECT_EQ(Verdict(cluster_.Put("k", "v")).code, Errc::kOk);
-  EXPECT_FALSE(cluster_.Leader()->replica().asleep());
+  EXPECT_FALSE(cluster_.Leader()->host().replica().asleep());
   cluster_.executor().RunFor(3s);
-  EXPECT_TRUE(cluster_.Leader()->replica().asleep());
+  EXPECT_TRUE(cluster_.Leader()->host().replica().asleep());
   EXPECT_EQ(ValueOf(cluster_.Get("k")), "v");
 }
 
@@ -119,10 +124,12 @@ TEST_F(SleepingHostTest, ItWakesUpForReadersAndWriters) {
 TEST_F(SleepingHostTest, ARequestAtAFollowerFindsOutThatTheLeaderIsGone) {
   HostNode& follower = cluster_.Follower();
   const std::function<void(RpcReply)> asks[] = {
-      [&](RpcReply reply) { follower.host->Write(Command{}, std::move(reply)); },
-      [&](RpcReply reply) { follower.host->Read(ReadRequest{"k"}, std::move(reply)); },
-      [&](RpcReply reply) { follower.host->Scan(ScanRequest{}, std::move(reply)); },
-      [&](RpcReply reply) { follower.host->Change(ChangeMembers{}, std::move(reply)); }};
+      [&](RpcReply reply) { follower.shard->Write(Command{}, std::move(reply)); },
+      [&](RpcReply reply) { follower.shard->reads().Read(ReadRequest{"k"}, std::move(reply)); },
+      [&](RpcReply reply) { follower.shard->reads().Scan(ScanRequest{}, std::move(reply)); },
+      [&](RpcReply reply) {
+        follower.host->membership().Start(ChangeMembers{}, std::move(reply));
+      }};
   for (const auto& ask : asks) {
     ASSERT_TRUE(follower.host->replica().asleep());
     Errc code = Errc::kOk;
@@ -143,29 +150,29 @@ TEST_F(SleepingHostTest, AStaleReadWakesNobody) {
   HostNode& follower = cluster_.Follower();
   ReadRequest read{"k"};
   read.consistency = Consistency::kStale;
-  follower.host->Read(std::move(read), [](const RpcResponse&) {});
+  follower.shard->reads().Read(std::move(read), [](const RpcResponse&) {});
   cluster_.executor().RunFor(0ms);
   EXPECT_TRUE(follower.host->replica().asleep());
 }
 
 // Whom it hears is known only once it is awake.
 TEST_F(SleepingHostTest, ASleepingLeaderIsHandedOverToWhoeverAnswers) {
-  ShardHost* leader = cluster_.Leader();
-  leader->GiveUpLeadership();
+  KvShard* leader = cluster_.Leader();
+  leader->host().GiveUpLeadership();
   cluster_.executor().RunOne();
-  EXPECT_FALSE(leader->replica().asleep());
-  EXPECT_FALSE(leader->replica().HandingOver()) << "who is there?";
+  EXPECT_FALSE(leader->host().replica().asleep());
+  EXPECT_FALSE(leader->host().replica().HandingOver()) << "who is there?";
   cluster_.executor().RunFor(10ms);
-  leader->GiveUpLeadership();
+  leader->host().GiveUpLeadership();
   cluster_.executor().RunOne();
-  EXPECT_TRUE(leader->replica().HandingOver());
+  EXPECT_TRUE(leader->host().replica().HandingOver());
   cluster_.executor().RunFor(100ms);
   EXPECT_NE(cluster_.Leader(), leader);
 }
 
 // Asleep, it has no timer that would count how long it refuses (seed 3131 of small ones).
 TEST_F(SleepingHostTest, ALeaderThatTakesNoWritesWakesUpToGiveUpItsShard) {
-  const ShardHost* leader = cluster_.Leader();
+  const KvShard* leader = cluster_.Leader();
   cluster_.NodeOf(*leader).disk->SetStalled(true);
   for (int i = 0; i < 2; ++i) {
     EXPECT_EQ(cluster_.Put("k", "v").code, Errc::kBusy);
@@ -175,15 +182,15 @@ TEST_F(SleepingHostTest, ALeaderThatTakesNoWritesWakesUpToGiveUpItsShard) {
   EXPECT_EQ(Verdict(cluster_.Put("k", "v")).code, Errc::kOk);
 }
 
-TEST(ShardHostTest, ComparingReplicasCountsAsNoLoad) {
+TEST(ReplicaHostTest, ComparingReplicasCountsAsNoLoad) {
   HostCluster cluster(3);
   cluster.OpenVoters(3);
   Verdict(cluster.Put("k", "v"));
   Verdict(cluster.Write({.kind = CommandKind::kMark}));
-  EXPECT_EQ(cluster.AwaitLeader()->operations(), 1u);
+  EXPECT_EQ(cluster.AwaitLeader()->MeasureUsage().operations, 1u);
 }
 
-TEST(ShardHostTest, ARestartDoesNotDigestOldMarksAgain) {
+TEST(ReplicaHostTest, ARestartDoesNotDigestOldMarksAgain) {
   HostCluster cluster(3);
   cluster.OpenVoters(3);
   const auto digests = [&cluster] {
@@ -204,7 +211,7 @@ TEST(ShardHostTest, ARestartDoesNotDigestOldMarksAgain) {
   EXPECT_EQ(digests(), 3u);
 }
 
-TEST(ShardHostTest, VotesThatWereNeverChosenDoNotSuppressLaterDigests) {
+TEST(ReplicaHostTest, VotesThatWereNeverChosenDoNotSuppressLaterDigests) {
   HostCluster cluster(3);
   cluster.OpenVoters(3);
   Verdict(cluster.Put("k", "v"));
@@ -244,16 +251,17 @@ class ReplacementTest : public testing::Test {
 
 TEST_F(ReplacementTest, LearnerInstallsASnapshotAndFollows) {
   AddLearner();
-  const auto digest = [&](ShardHost& host) {
-    return host.Describe().digests.empty() ? "" : host.Describe().digests.back().digest;
+  const auto digest = [&](KvShard& host) {
+    return host.host().Describe().digests.empty() ? ""
+                                                  : host.host().Describe().digests.back().digest;
   };
   Command mark;
   mark.kind = CommandKind::kMark;
   Verdict(cluster_.Write(mark));
   ASSERT_TRUE(cluster_.executor().RunUntil([&] {
-    return !digest(*cluster_.node(4).host).empty() && !digest(*cluster_.Leader()).empty();
+    return !digest(*cluster_.node(4).shard).empty() && !digest(*cluster_.Leader()).empty();
   }));
-  EXPECT_EQ(digest(*cluster_.node(4).host), digest(*cluster_.Leader()));
+  EXPECT_EQ(digest(*cluster_.node(4).shard), digest(*cluster_.Leader()));
 }
 
 TEST_F(ReplacementTest, TheApplyHashArrivesWithTheSnapshotAndAMarkForItReadsNoRow) {
@@ -262,19 +270,20 @@ TEST_F(ReplacementTest, TheApplyHashArrivesWithTheSnapshotAndAMarkForItReadsNoRo
   mark.kind = CommandKind::kMark;
   mark.value = kHashMark;
   Verdict(cluster_.Write(mark));
-  ShardHost& learner = *cluster_.node(4).host;
-  ASSERT_TRUE(cluster_.executor().RunUntil([&] { return !learner.Describe().digests.empty(); }));
-  const std::string answer = learner.Describe().digests.back().digest;
-  EXPECT_EQ(answer, cluster_.Leader()->Describe().digests.at(0).digest);
-  EXPECT_EQ(std::stoull(answer.substr(0, 16), nullptr, 16), learner.facts().apply_hash);
+  KvShard& learner = *cluster_.node(4).shard;
+  ASSERT_TRUE(
+      cluster_.executor().RunUntil([&] { return !learner.host().Describe().digests.empty(); }));
+  const std::string answer = learner.host().Describe().digests.back().digest;
+  EXPECT_EQ(answer, cluster_.Leader()->host().Describe().digests.at(0).digest);
+  EXPECT_EQ(std::stoull(answer.substr(0, 16), nullptr, 16), learner.host().facts().apply_hash);
 }
 
 TEST_F(ReplacementTest, SealMovesTheShardAndKeepsEveryWrite) {
   AddLearner();
   const NodeId removed = Seal();
   ASSERT_TRUE(cluster_.executor().RunUntil([&] {
-    return cluster_.Leader() && cluster_.Leader()->Describe().config.epoch == Epoch{2} &&
-           cluster_.Leader()->Describe().epoch_started;
+    return cluster_.Leader() && cluster_.Leader()->host().Describe().config.epoch == Epoch{2} &&
+           cluster_.Leader()->host().Describe().epoch_started;
   }));
   // The removed replica may go now: everything is there without it.
   cluster_.node(removed.value).cut_off = true;
@@ -290,9 +299,9 @@ TEST_F(ReplacementTest, Scenario48_RemovedReplicaRefusesReadsAndWrites) {
   const NodeId removed = Seal();
   ASSERT_TRUE(cluster_.executor().RunUntil(
       [&] { return cluster_.node(removed.value).host->Describe().config.epoch == Epoch{2}; }));
-  ShardHost& host = *cluster_.node(removed.value).host;
+  KvShard& host = *cluster_.node(removed.value).shard;
   RpcResponse answer;
-  host.Read(ReadRequest{"k1", Consistency::kLinearizable},
+  host.reads().Read(ReadRequest{"k1", Consistency::kLinearizable},
             [&](RpcResponse r) { answer = std::move(r); });
   EXPECT_EQ(answer.code, Errc::kStaleMap);
   std::optional<RpcResponse> written;
@@ -307,10 +316,10 @@ TEST_F(ReplacementTest, Scenario48_RemovedReplicaRefusesReadsAndWrites) {
 // The old leader stays, has the Seal chosen, and does not get the next epoch.
 TEST_F(ReplacementTest, WritersAreToldWhenTheOldLeaderDoesNotGetTheNextEpoch) {
   AddLearner();
-  ShardHost* old = cluster_.AwaitLeader();
-  old->Change(cluster_.SealFor(4), [](const RpcResponse&) {});
+  KvShard* old = cluster_.AwaitLeader();
+  old->host().membership().Start(cluster_.SealFor(4), [](const RpcResponse&) {});
   ASSERT_TRUE(cluster_.executor().RunUntil(
-      [&] { return old->replica().role() == consensus::Role::kCandidate; }));
+      [&] { return old->host().replica().role() == consensus::Role::kCandidate; }));
   cluster_.NodeOf(*old).cut_off = true;
   std::optional<RpcResponse> answer;
   const auto write = [&] {
@@ -323,7 +332,7 @@ TEST_F(ReplacementTest, WritersAreToldWhenTheOldLeaderDoesNotGetTheNextEpoch) {
   const Instant began = cluster_.executor().Now();
   ASSERT_TRUE(cluster_.executor().RunUntil([&] { return answer.has_value(); }, 2s));
   EXPECT_EQ(answer->code, Errc::kNotLeader);
-  const rebalance::ReplicaStatus told = old->Describe();
+  const rebalance::ReplicaStatus told = old->host().Describe();
   EXPECT_EQ(told.held_epoch, Epoch{1}) << "from which the length of the switch is known";
   const Duration waited = cluster_.executor().Now() - began;
   EXPECT_EQ(told.held_for_ms, static_cast<std::uint64_t>(waited / milliseconds(1)));
@@ -345,7 +354,8 @@ class LaggingLearnerTest : public ReplacementTest {
   void AskForSeal(std::uint64_t wait_ms) {
     ChangeMembers seal = cluster_.SealFor(4);
     seal.wait_ms = wait_ms;
-    leader_->Change(std::move(seal), [this](const RpcResponse& r) { sealed_ = r.code; });
+    leader_->host().membership().Start(std::move(seal),
+                                       [this](const RpcResponse& r) { sealed_ = r.code; });
     cluster_.executor().RunFor(50ms);
     leader_->Write(Command{CommandKind::kPut, {}, "k", "waits", {}, 0},
                    [this](const RpcResponse& r) { written_ = r.code; });
@@ -356,7 +366,7 @@ class LaggingLearnerTest : public ReplacementTest {
     return cluster_.executor().Now() - begun_;
   }
 
-  ShardHost* leader_ = nullptr;
+  KvShard* leader_ = nullptr;
   std::optional<Errc> sealed_, written_;
   Instant begun_;
 };
@@ -368,7 +378,7 @@ TEST_F(LaggingLearnerTest, ASwitchThatCannotBeginIsPutOffAndWritesGoOn) {
   EXPECT_EQ(sealed_, Errc::kBusy);
   EXPECT_GE(waited, 150ms);
   EXPECT_LT(waited, 200ms) << "of virtual time";
-  const rebalance::ReplicaStatus told = leader_->Describe();
+  const rebalance::ReplicaStatus told = leader_->host().Describe();
   EXPECT_EQ(told.switch_epoch, Epoch{1});
   EXPECT_EQ(told.config.epoch, Epoch{1});
 }
@@ -380,7 +390,7 @@ TEST_F(LaggingLearnerTest, ThePauseCountsFromTheFirstWriteThatWaits) {
   cluster_.node(4).cut_off = false;
   const Duration waited = Waited();
   EXPECT_EQ(written_, Errc::kOk);
-  const rebalance::ReplicaStatus told = leader_->Describe();
+  const rebalance::ReplicaStatus told = leader_->host().Describe();
   EXPECT_EQ(told.switch_epoch, Epoch{2});
   EXPECT_GE(told.switch_pause_ms, 300u);
   EXPECT_LE(told.switch_pause_ms, static_cast<std::uint64_t>(waited / milliseconds(1)));
@@ -392,47 +402,48 @@ TEST_F(ReplacementTest, WhatAChangeProposesLeavesAtOnce) {
   cluster_.node(4).cut_off = true;
   for (int i = 0; i < 200; ++i) Verdict(cluster_.Put("k", "v"));
   cluster_.executor().RunFor(600ms);
-  ShardHost* leader = cluster_.AwaitLeader();
+  KvShard* leader = cluster_.AwaitLeader();
   ChangeMembers seal = cluster_.SealFor(4);
   seal.wait_ms = 10'000;
-  leader->Change(std::move(seal), [](const RpcResponse&) {});
+  leader->host().membership().Start(std::move(seal), [](const RpcResponse&) {});
   cluster_.executor().RunFor(100ms);
-  ASSERT_EQ(leader->replica().inflight(), 0u) << "the learner lags";
+  ASSERT_EQ(leader->host().replica().inflight(), 0u) << "the learner lags";
   cluster_.node(4).cut_off = false;
-  ASSERT_TRUE(cluster_.executor().RunUntil([&] { return leader->replica().inflight() > 0; }, 5s));
+  ASSERT_TRUE(
+      cluster_.executor().RunUntil([&] { return leader->host().replica().inflight() > 0; }, 5s));
   const Instant proposed = cluster_.executor().Now();
   ASSERT_TRUE(cluster_.executor().RunUntil(
-      [&] { return leader->replica().config().epoch == Epoch{2}; }, 5s));
+      [&] { return leader->host().replica().config().epoch == Epoch{2}; }, 5s));
   EXPECT_LT(cluster_.executor().Now() - proposed, 5ms) << "of virtual time: two writes to disks";
 }
 
-TEST(ShardHostTest, LeadershipGoesToAPeerThatIsHeard) {
+TEST(ReplicaHostTest, LeadershipGoesToAPeerThatIsHeard) {
   HostCluster cluster(3);
   cluster.OpenVoters(3);
-  ShardHost* old = cluster.AwaitLeader();
+  KvShard* old = cluster.AwaitLeader();
   cluster.Follower().cut_off = true;  // the one with the lowest id
   cluster.executor().RunFor(300ms);
-  old->GiveUpLeadership();
+  old->host().GiveUpLeadership();
   EXPECT_TRUE(cluster.executor().RunUntil(
       [&] { return cluster.Leader() && cluster.Leader() != old; }, 100ms));
 }
 
-TEST(ShardHostTest, APeerThatDoesNotTakeOverIsFollowedByTheNextOne) {
+TEST(ReplicaHostTest, APeerThatDoesNotTakeOverIsFollowedByTheNextOne) {
   HostCluster cluster(3);
   cluster.OpenVoters(3);
-  ShardHost* old = cluster.AwaitLeader();
+  KvShard* old = cluster.AwaitLeader();
   cluster.executor().RunFor(200ms);
   cluster.Follower().cut_off = true;  // just now: it was heard a moment ago
   Duration waited{};
   for (; cluster.Leader() == old && waited < 5s; waited = waited + 10ms) {
-    old->GiveUpLeadership();
+    old->host().GiveUpLeadership();
     cluster.executor().RunFor(10ms);
   }
   EXPECT_LT(waited, 1s);
   Verdict(cluster.Put("k", "v"));
 }
 
-TEST(ShardHostTest, KeysExpireInAShardWithOneVoter) {
+TEST(ReplicaHostTest, KeysExpireInAShardWithOneVoter) {
   HostCluster cluster(1);
   cluster.OpenVoters(1);
   Command put{CommandKind::kPut, {}, "k", "v", {}, 1000};
@@ -443,7 +454,7 @@ TEST(ShardHostTest, KeysExpireInAShardWithOneVoter) {
   EXPECT_EQ(cluster.Get("k").code, Errc::kNotFound);
 }
 
-TEST(ShardHostTest, ReadsThatNeverPauseDoNotPutAnExpiryOff) {
+TEST(ReplicaHostTest, ReadsThatNeverPauseDoNotPutAnExpiryOff) {
   HostCluster cluster(1);
   cluster.OpenVoters(1);
   Command put{CommandKind::kPut, {}, "k", "v", {}, 1000};
@@ -458,7 +469,7 @@ TEST(ShardHostTest, ReadsThatNeverPauseDoNotPutAnExpiryOff) {
 }
 
 // The next leader's wall clock is an hour fast.
-TEST(ShardHostTest, Scenario27_AFastWallClockExpiresNothingAtALeaderChange) {
+TEST(ReplicaHostTest, Scenario27_AFastWallClockExpiresNothingAtALeaderChange) {
   HostCluster cluster(3);
   cluster.OpenVoters(3);
   Command put{CommandKind::kPut, {}, "k", "v", {}, 10'000};
@@ -474,10 +485,10 @@ TEST(ShardHostTest, Scenario27_AFastWallClockExpiresNothingAtALeaderChange) {
 }
 
 // It hears the others well, so that no election would relieve it (4731026336444).
-TEST(ShardHostTest, ALeaderThatIsStalledForLongLetsAnotherLead) {
+TEST(ReplicaHostTest, ALeaderThatIsStalledForLongLetsAnotherLead) {
   HostCluster cluster(3);
   cluster.OpenVoters(3);
-  const ShardHost* old = cluster.AwaitLeader();
+  const KvShard* old = cluster.AwaitLeader();
   HostNode& stalled = cluster.NodeOf(*old);
   stalled.disk->SetStalled(true);
   EXPECT_EQ(cluster.Put("k", "1").code, Errc::kBusy);
@@ -488,10 +499,10 @@ TEST(ShardHostTest, ALeaderThatIsStalledForLongLetsAnotherLead) {
   Verdict(cluster.Put("k", "2"));
 }
 
-TEST(ShardHostTest, AWriteThatIsTakenEndsTheStall) {
+TEST(ReplicaHostTest, AWriteThatIsTakenEndsTheStall) {
   HostCluster cluster(3);
   cluster.OpenVoters(3);
-  ShardHost* leader = cluster.AwaitLeader();
+  KvShard* leader = cluster.AwaitLeader();
   store::MemDisk& disk = *cluster.NodeOf(*leader).disk;
   disk.SetStalled(true);
   EXPECT_EQ(cluster.Put("k", "1").code, Errc::kBusy);
@@ -504,50 +515,50 @@ TEST(ShardHostTest, AWriteThatIsTakenEndsTheStall) {
   EXPECT_EQ(cluster.Leader(), leader);
 }
 
-TEST(ShardHostTest, AStalledEngineTurnsWritesAwayAndServesReads) {
+TEST(ReplicaHostTest, AStalledEngineTurnsWritesAwayAndServesReads) {
   HostCluster cluster(3);
   cluster.OpenVoters(3);
   Verdict(cluster.Put("k", "before"));
-  ShardHost* leader = cluster.AwaitLeader();
-  HostNode& slow = cluster.node(static_cast<std::uint32_t>(leader->key().replica.value));
+  KvShard* leader = cluster.AwaitLeader();
+  HostNode& slow = cluster.node(static_cast<std::uint32_t>(leader->host().key().replica.value));
   slow.disk->SetStalled(true);
   EXPECT_EQ(cluster.Put("k", "during").code, Errc::kBusy);
   EXPECT_EQ(ValueOf(cluster.Get("k")), "before");
   cluster.executor().RunFor(1s);
-  EXPECT_TRUE(leader->leading()) << "it is no reason to lose leadership";
+  EXPECT_TRUE(leader->host().leading()) << "it is no reason to lose leadership";
   slow.disk->SetStalled(false);
   Verdict(cluster.Put("k", "after"));
 }
 
-TEST(ShardHostTest, AFlushThatMeetsTooManyOpenFilesIsMadeLater) {
+TEST(ReplicaHostTest, AFlushThatMeetsTooManyOpenFilesIsMadeLater) {
   HostCluster cluster(1);
   cluster.OpenVoters(1);
   Verdict(cluster.Put("k", "v"));
   HostNode& node = cluster.node(1);
   node.disk->SetBusy(true);
-  node.host->Flush();
+  node.host->log().Flush();
   cluster.executor().RunFor(1s);
   EXPECT_FALSE(node.failure);
   node.disk->SetBusy(false);
-  node.host->Flush();
+  node.host->log().Flush();
   cluster.executor().RunFor(1s);
   node.Crash();
   node.OpenReplica(ReplicaId{1}, cluster.Genesis(1));
   EXPECT_EQ(ValueOf(cluster.Get("k")), "v");
 }
 
-TEST(ShardHostTest, Scenario17_FailedSyncSilencesTheReplicaForGood) {
+TEST(ReplicaHostTest, Scenario17_FailedSyncSilencesTheReplicaForGood) {
   HostCluster cluster(3);
   cluster.OpenVoters(3);
   Verdict(cluster.Put("k", "v"));
-  ShardHost* leader = cluster.Leader();
-  HostNode& node = cluster.node(static_cast<std::uint32_t>(leader->key().replica.value));
+  KvShard* leader = cluster.Leader();
+  HostNode& node = cluster.node(static_cast<std::uint32_t>(leader->host().key().replica.value));
   node.disk->FailSyncs();
   leader->Write(Command{CommandKind::kPut, {}, "k", "lost?", {}, 0}, [](RpcResponse) {});
   ASSERT_TRUE(cluster.executor().RunUntil([&] { return node.failure.has_value(); }));
   EXPECT_TRUE(node.host->closed());
   ASSERT_TRUE(cluster.executor().RunUntil([&] {
-    ShardHost* next = cluster.Leader();
+    KvShard* next = cluster.Leader();
     return next && next != leader;
   }));
   Verdict(cluster.Put("k", "goes on"));

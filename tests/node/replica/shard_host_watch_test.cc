@@ -23,9 +23,10 @@ struct Asked {
 };
 using AskedPtr = std::shared_ptr<Asked>;
 
-AskedPtr Ask(ShardHost& host, WatchRequest request) {
+AskedPtr Ask(KvShard& host, WatchRequest request) {
   auto asked = std::make_shared<Asked>();
-  host.Watch(std::move(request), [asked](RpcResponse response) { asked->response = response; });
+  host.watches().Watch(std::move(request),
+                       [asked](RpcResponse response) { asked->response = response; });
   return asked;
 }
 
@@ -98,7 +99,7 @@ TEST_F(WatchTest, WhatWasWrittenBeforeItAsksAgainIsThere) {
 TEST_F(WatchTest, GoesOnAtTheNextLeader) {
   cluster_.OpenVoters(3);
   const std::uint64_t start = Begin();
-  ShardHost* old = cluster_.AwaitLeader();
+  KvShard* old = cluster_.AwaitLeader();
   const AskedPtr waiting = Ask(*old, After(start, 60'000));
   HostNode& cut = cluster_.NodeOf(*old);
   cut.cut_off = true;
@@ -108,7 +109,7 @@ TEST_F(WatchTest, GoesOnAtTheNextLeader) {
   const AskedPtr asked = Ask(*cluster_.Leader(), After(start, 5000));
   ASSERT_TRUE(Answered(asked));
   ASSERT_EQ(asked->result().events.size(), 1u);
-  EXPECT_EQ(Ask(*cluster_.Follower().host, After(start))->response->code, Errc::kNotLeader);
+  EXPECT_EQ(Ask(*cluster_.Follower().shard, After(start))->response->code, Errc::kNotLeader);
 }
 
 TEST_F(WatchTest, ACloseAnswersEverybody) {
@@ -116,14 +117,14 @@ TEST_F(WatchTest, ACloseAnswersEverybody) {
   const AskedPtr waiting = Ask(*cluster_.AwaitLeader(), After(Begin(), 60'000));
   cluster_.executor().RunFor(100ms);
   ASSERT_FALSE(waiting->response);
-  cluster_.Leader()->Close();
+  cluster_.Leader()->host().Close();
   EXPECT_EQ(waiting->response->code, Errc::kUnavailable);
 }
 
 // Without a majority nobody can say that the shard is watched.
 TEST_F(WatchTest, DoesNotBeginWithoutAMajority) {
   cluster_.OpenVoters(3);
-  ShardHost* leader = cluster_.AwaitLeader();
+  KvShard* leader = cluster_.AwaitLeader();
   cluster_.NodeOf(*leader).cut_off = true;
   const AskedPtr asked = Ask(*leader, WatchRequest{});
   ASSERT_TRUE(Answered(asked, 5s));
@@ -137,16 +138,16 @@ class ShortHistoryTest : public WatchTest {
       node->config_.history = limits_;
       node->factory =
           [this](store::Engine& engine,
-                 const consensus::Config& genesis) -> Result<std::unique_ptr<store::StateMachine>> {
+                 const consensus::Config& genesis) -> Result<std::unique_ptr<store::KvMachine>> {
         auto machine = store::KvMachine::OpenWith({}, engine, genesis, limits_);
         if (!machine) return machine.error();
-        return std::unique_ptr<store::StateMachine>(std::move(*machine));
+        return std::unique_ptr<store::KvMachine>(std::move(*machine));
       };
     }
     cluster_.OpenVoters(3);
   }
   const store::KvMachine& machine() {
-    return dynamic_cast<const store::KvMachine&>(cluster_.AwaitLeader()->machine());
+    return cluster_.AwaitLeader()->machine();
   }
   const store::HistoryLimits limits_{.keep_ms = 3000, .renew_ms = 500};
 };
@@ -154,7 +155,7 @@ class ShortHistoryTest : public WatchTest {
 TEST_F(ShortHistoryTest, LastsAsLongAsSomebodyAsksAndThenGoes) {
   const std::uint64_t start = Begin();
   Verdict(cluster_.Put("a", "1"));
-  WallMs before = cluster_.Leader()->facts().time_ms;
+  WallMs before = cluster_.Leader()->host().facts().time_ms;
   for (int i = 0; i < 20; ++i) {
     const AskedPtr asked = Ask(*cluster_.AwaitLeader(), After(start + 1, 1000));
     ASSERT_TRUE(Answered(asked));
@@ -162,7 +163,7 @@ TEST_F(ShortHistoryTest, LastsAsLongAsSomebodyAsksAndThenGoes) {
     EXPECT_GT(asked->result().time_ms, before) << "time moves on without writes";
     before = asked->result().time_ms;
   }
-  const std::uint64_t last = cluster_.Leader()->facts().last_version;
+  const std::uint64_t last = cluster_.Leader()->host().facts().last_version;
   EXPECT_EQ(machine().history().first, 0u) << "older than the history reaches back";
   Verdict(cluster_.Put("a", "2"));
   cluster_.executor().RunFor(2900ms);

@@ -36,7 +36,7 @@ class SlowCopyTest : public testing::Test {
   int CopiesNeeded() {
     target_.background_delay = 1ms;
     EXPECT_TRUE(cluster_.executor().RunUntil([&] { return cluster_.CaughtUp(4); }));
-    EXPECT_EQ(target_.host->facts().data_bytes, cluster_.AwaitLeader()->facts().data_bytes);
+    EXPECT_EQ(target_.host->facts().data_bytes, cluster_.AwaitLeader()->host().facts().data_bytes);
     int copies = 0;
     for (auto& [id, node] : cluster_.nodes()) copies += node->snapshots_opened;
     return copies;

@@ -50,7 +50,7 @@ class WritePipelineTest : public ::testing::TestWithParam<FormatLevel> {
   }
 
   HostCluster cluster_;
-  ShardHost* leader_ = nullptr;
+  KvShard* leader_ = nullptr;
   std::map<Slot, std::size_t> accepts_;
   std::size_t answers_ = 0;
 };
@@ -68,13 +68,13 @@ TEST_P(WritePipelineTest, NoBatchExceedsTheLimit) {
 TEST_P(WritePipelineTest, ATouchCountsWithTheValueThatItWritesAgain) {
   if (GetParam() < kFormatLevel2) return;
   ASSERT_EQ(cluster_.Put("large", std::string(400'000, 'v')).code, Errc::kOk);
-  const Slot before = leader_->facts().applied;
+  const Slot before = leader_->host().facts().applied;
   Command touch;
   touch.kind = CommandKind::kBatch;
   touch.ops.push_back({.kind = BatchOpKind::kTouch, .key = "large"});
   for (int i = 0; i < 6; ++i) leader_->Write(touch, [this](const RpcResponse&) { ++answers_; });
   ASSERT_TRUE(cluster_.executor().RunUntil([&] { return answers_ == 6; }));
-  EXPECT_EQ(leader_->facts().applied.value - before.value, 3U);
+  EXPECT_EQ(leader_->host().facts().applied.value - before.value, 3U);
 }
 
 INSTANTIATE_TEST_SUITE_P(Levels, WritePipelineTest,

@@ -12,7 +12,7 @@ class LogSearchTest : public SlowCopyTest {
   void ChangeLeader() {
     source_->host->GiveUpLeadership();
     ASSERT_TRUE(cluster_.executor().RunUntil([&] { return !source_->host->leading(); }));
-    ASSERT_GT(cluster_.AwaitLeader()->replica().trimmed(), Slot{200});
+    ASSERT_GT(cluster_.AwaitLeader()->host().replica().trimmed(), Slot{200});
     ASSERT_LT(target_.host->facts().applied, Slot{200});
   }
 };

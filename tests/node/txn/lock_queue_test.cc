@@ -37,8 +37,8 @@ TEST_F(LockQueueTest, AScanWaitsForAnInsertInItsRangeOnly) {
   const txn::LogPosition position = Lock(attempt, IntendedPut("p/1"));
   const Pending inside = NewPending();
   const Pending outside = NewPending();
-  Leader().Scan(ScanRequest{.prefix = "p/"}, ReplyTo(inside));
-  Leader().Scan(ScanRequest{.prefix = "k"}, ReplyTo(outside));
+  Leader().reads().Scan(ScanRequest{.prefix = "p/"}, ReplyTo(inside));
+  Leader().reads().Scan(ScanRequest{.prefix = "k"}, ReplyTo(outside));
   Pass(100ms);
   EXPECT_FALSE(inside->has_value());
   EXPECT_TRUE(outside->has_value());
@@ -134,7 +134,7 @@ TEST_F(LockQueueTest, AWaitEndsBeforeItsSendersTimeout) {
 TEST_F(LockQueueTest, AReadsWaitEndsBeforeItsSendersTimeout) {
   Lock(AttemptOf(1), IntendedPut("k"));
   const Pending get = NewPending();
-  Leader().Read({.key = "k"}, ReplyTo(get), 100ms);
+  Leader().reads().Read({.key = "k"}, ReplyTo(get), 100ms);
   Pass(99ms);
   EXPECT_EQ(get->value().code, Errc::kBusy);
 }
@@ -142,7 +142,7 @@ TEST_F(LockQueueTest, AReadsWaitEndsBeforeItsSendersTimeout) {
 TEST_F(LockQueueTest, AScanBehindAnOverdueLockDoesNotStopOtherPrepares) {
   Lock(AttemptOf(1), IntendedPut("k"));
   Pass(1100ms);
-  Leader().Scan(ScanRequest{}, ReplyTo(NewPending()));
+  Leader().reads().Scan(ScanRequest{}, ReplyTo(NewPending()));
   Pass(5ms);
   const Pending other = StartWrite(PrepareOf(AttemptOf(2, -1000), IntendedPut("other")));
   Pass(5ms);
@@ -151,16 +151,16 @@ TEST_F(LockQueueTest, AScanBehindAnOverdueLockDoesNotStopOtherPrepares) {
 
 TEST_F(LockQueueTest, AFenceEndsWithoutAnotherWrite) {
   Verdict(cluster_.Write(txn::FenceCommand({1, 1000})));
-  EXPECT_TRUE(Leader().fenced());
+  EXPECT_TRUE(Leader().pinner().IsFenced());
   Pass(1100ms);
-  EXPECT_FALSE(Leader().fenced());
+  EXPECT_FALSE(Leader().pinner().IsFenced());
 }
 
 TEST_F(LockQueueTest, WaitersAreRedirectedAndTheNextLeaderHasTheLock) {
   Lock(AttemptOf(1), IntendedPut("k"));
   const Pending get = StartGet("k");
   Pass(5ms);
-  Leader().GiveUpLeadership();
+  Leader().host().GiveUpLeadership();
   Pass(100ms);
   EXPECT_EQ(get->value().code, Errc::kNotLeader);
   EXPECT_TRUE(State().locks().IsLocked("k"));

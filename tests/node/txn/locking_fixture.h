@@ -25,17 +25,15 @@ class LockingFixture : public testing::Test {
     Verdict(cluster_.Put("k", "old"));
   }
 
-  ShardHost& Leader() { return *cluster_.AwaitLeader(); }
-  const txn::ShardState& State() {
-    return dynamic_cast<store::KvMachine&>(Leader().machine()).transactions();
-  }
+  KvShard& Leader() { return *cluster_.AwaitLeader(); }
+  const txn::ShardState& State() { return Leader().machine().transactions(); }
   std::vector<HostNode::OtherShardCall>& Calls() { return cluster_.NodeOf(Leader()).shard_calls; }
   void Pass(Duration time) { cluster_.executor().RunFor(time); }
 
   // `age_ms` is how long ago the transaction began; negative for one younger than any request.
   txn::Attempt AttemptOf(std::uint64_t id, std::int64_t age_ms = 1000) {
     const txn::Age age{AddMs(cluster_.executor().WallNow(), -age_ms), id};
-    return {{id, id}, kOtherShard, Leader().Time() + 1000, 1000, age};
+    return {{id, id}, kOtherShard, Leader().host().clock().Time() + 1000, 1000, age};
   }
   static Command PrepareOf(const txn::Attempt& attempt, BatchOp op) {
     return txn::StepCommand(txn::Prepare{attempt, {0}, 1000}, {std::move(op)});
@@ -60,7 +58,7 @@ class LockingFixture : public testing::Test {
   }
   Pending StartGet(const std::string& key, Consistency consistency = Consistency::kLinearizable) {
     Pending pending = NewPending();
-    Leader().Read({key, consistency}, ReplyTo(pending));
+    Leader().reads().Read({key, consistency}, ReplyTo(pending));
     return pending;
   }
 

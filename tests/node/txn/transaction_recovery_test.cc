@@ -58,7 +58,7 @@ TEST_F(TransactionRecoveryTest, ACommitIsKeptUntilItsParticipantsHaveResolved) {
 }
 
 TEST_F(TransactionRecoveryTest, AResolvedCommitIsForgottenAfterItsDeadlineWithoutCalls) {
-  Leader().OnResolved(CommitHere().id);
+  Leader().recovery().OnResolved(CommitHere().id);
   Pass(900ms);
   EXPECT_FALSE(State().empty());
   Pass(400ms);

@@ -19,7 +19,7 @@ struct RecordingWorkerListener : WorkerListener {
     statuses.emplace_back(key, std::move(status));
   }
   void OnPlacementChanged() override { ADD_FAILURE() << "no replica is open"; }
-  void OnSnapshotReceived(store::Disk&, ReplicaKey, std::shared_ptr<store::Staging>) override {
+  void OnTransferReceived(store::Disk&, ReplicaKey, std::shared_ptr<store::Staging>) override {
     ADD_FAILURE() << "no replica is open";
   }
   void OnRepairPostponed(ReplicaKey) override { ADD_FAILURE() << "no replica is open"; }

@@ -5,7 +5,6 @@
 
 #include "kv/api/limits.h"
 #include "server/node/control/startup/founder_guard.h"
-#include "server/node/worker/placement_machine.h"
 
 namespace decree::node {
 
@@ -26,8 +25,9 @@ PlacementDesk::PlacementDesk(ControlContext& node, const RestoreGuard& restores,
 
 // Two replicas may live here (a move between disks): the one that leads, if any, decides.
 void PlacementDesk::OnHost() {
-  const auto host = node_->FindPlacementHost();
-  const bool leads = host && host->leading() && state() != nullptr && state()->bootstrapped();
+  const auto replica = node_->FindPlacement();
+  const bool leads =
+      replica && replica->host().leading() && state() != nullptr && state()->bootstrapped();
   if (leads) ended_moves_.Look(*state());
   if (leads && leading_) mover_.Kick();
   if (leads == leading_) return;
@@ -131,19 +131,19 @@ ReplicaFindings PlacementDesk::Findings() {
 }
 
 WallMs PlacementDesk::Time() {
-  const auto host = node_->FindPlacementHost();
-  return host && host->leading() ? host->Time() : executor().WallNow();
+  const auto replica = node_->FindPlacement();
+  return replica && replica->host().leading() ? replica->host().clock().Time()
+                                              : executor().WallNow();
 }
 
 std::int64_t PlacementDesk::ClockOffset() {
-  const auto host = node_->FindPlacementHost();
-  return host && !host->closed() ? host->facts().clock_offset_ms : 0;
+  const auto replica = node_->FindPlacement();
+  return replica ? replica->host().facts().clock_offset_ms : 0;
 }
 
 const rebalance::PlacementState* PlacementDesk::state() {
-  const auto host = node_->FindPlacementHost();
-  if (!host || host->closed()) return nullptr;
-  return &static_cast<PlacementMachine&>(host->machine()).state();
+  const auto replica = node_->FindPlacement();
+  return replica ? &replica->state() : nullptr;
 }
 
 void PlacementDesk::Propose(rebalance::PlacementChange change,
@@ -161,9 +161,9 @@ void PlacementDesk::Propose(rebalance::PlacementChange change,
   };
   // A name, an address or a reason that somebody made up may have any size.
   if (const Status limits = CheckLimits(command); !limits) return reply(Refusal(limits.error()));
-  const auto host = node_->FindPlacementHost();
-  if (!host) return reply(Refusal(Errc::kNotLeader));
-  host->Write(command, std::move(reply));
+  const auto replica = node_->FindPlacement();
+  if (!replica) return reply(Refusal(Errc::kNotLeader));
+  replica->Write(command, std::move(reply));
 }
 
 }  // namespace decree::node

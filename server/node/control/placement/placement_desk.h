@@ -24,7 +24,6 @@
 #include "server/node/placement/repeated_copies.h"
 #include "server/node/placement/report_changes.h"
 #include "server/node/placement/stale_replacer.h"
-#include "server/node/replica/shard_host.h"
 
 namespace decree::node {
 
@@ -63,7 +62,7 @@ class PlacementDesk : public PlacementPort {
   }
   void Log(LogLevel level, std::string_view line) override { node_->Log(level, line); }
   void RunInBackground(Task job) override {
-    node_->FindPlacementHost()->disk().RunInBackground(std::move(job));
+    node_->FindPlacement()->host().disk().RunInBackground(std::move(job));
   }
   bool IsStale(ShardId shard, const ReplicaPlace& place) override {
     return restores_.IsStale(place.node, {shard, place.replica});

@@ -42,8 +42,8 @@ NodeId PlacementLink::NextCandidate() {
   const auto map = maps_.map();
   if (!map || map->placement.replicas.empty()) return node_->node();
   // After a recovery (last_resort.h) no map names the leader until it has reported to itself.
-  const auto own = node_->FindPlacementHost();
-  if (own && own->leading() && own->replica().config().epoch > map->placement.epoch) {
+  const auto own = node_->FindPlacement();
+  if (own && own->host().leading() && own->host().replica().config().epoch > map->placement.epoch) {
     return node_->node();
   }
   const auto& replicas = map->placement.replicas;

@@ -27,8 +27,8 @@ AdminResponse OnlyGet() {
 }  // namespace
 
 RpcResponse PlacementService::NotLeader() {
-  const auto host = node_->FindPlacementHost();
-  if (host) return host->Refusal();
+  const auto replica = node_->FindPlacement();
+  if (replica) return replica->context().Refusal();
   RpcResponse response = Refusal(Errc::kNotLeader, "this node is not in the placement group");
   if (link_.leader() != node_->node()) response.leader = link_.leader();
   return response;

@@ -11,7 +11,7 @@
 namespace decree::node {
 namespace {
 
-// P9, as ShardHost::CheckRows.
+// P9, as in RecoverReplica.
 Error RowsLost(store::Disk& disk, ReplicaKey key) {
   return {Errc::kCorruption, disk.RowsPath(key) + ": replica data is missing or out of date"};
 }
@@ -147,7 +147,7 @@ Status AcceptAsCurrent(store::Disk& disk, const std::vector<LoneReplica>& lone) 
 
 }  // namespace
 
-// As ShardHost::Open has it. Rows without facts are those of a shell, or of a shard in which
+// As RecoverReplica has it. Rows without facts are those of a shell, or of a shard in which
 // nothing was ever applied.
 Result<consensus::Recovered> ReadReplica(store::Disk& disk, const ReplicaShell& shell) {
   const auto rows = disk.OpenRows(shell.key);

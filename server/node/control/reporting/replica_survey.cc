@@ -5,11 +5,19 @@
 #include <utility>
 
 namespace decree::node {
+namespace {
+
+bool HasHotTag(const ReplicaContext& replica) {
+  const LocalShard* shard = replica.env().local_shard(replica.key().shard);
+  return shard != nullptr && shard->hot_tag().found();
+}
+
+}  // namespace
 
 ReplicaSurvey::Changes ReplicaSurvey::Take(Worker& worker, const LocalShards& shards) {
   const Instant now = worker.executor().Now();
   const Duration elapsed = now - std::exchange(taken_at_, now);
-  std::vector<ReplicaKey> keys = worker.TakeChanged();
+  std::vector<ReplicaKey> keys = worker.replicas().TakeChanged();
   keys.insert(keys.end(), unsettled_.begin(), unsettled_.end());
   unsettled_.clear();
   AddReadDirectly(shards.all(), keys);
@@ -18,14 +26,14 @@ ReplicaSurvey::Changes ReplicaSurvey::Take(Worker& worker, const LocalShards& sh
   keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
   Changes changes;
   for (const ReplicaKey& key : keys) {
-    const auto host = worker.Find(key);
-    if (!host) {
+    const auto replica = worker.replicas().Find(key);
+    if (!replica) {
       known_.erase(key);
       changes.removed.push_back(key);
       continue;
     }
-    host->TrimMemory();
-    const ReplicaReport& report = changes.changed.emplace_back(Describe(*host, elapsed));
+    replica->TrimMemory();
+    const ReplicaReport& report = changes.changed.emplace_back(Describe(*replica, elapsed));
     const bool alarms = std::ranges::max(report.limits) >= store::kQuotaAlarmPercent;
     const bool used = report.ops_per_s > 0 || report.vitals->writes_per_s > 0;
     if (used || report.behind || report.vitals->unconfirmed || alarms) unsettled_.push_back(key);
@@ -57,7 +65,7 @@ void ReplicaSurvey::AddNextInTurn(std::vector<ReplicaKey>& keys) {
   }
 }
 
-void ReplicaSurvey::MeasureVitals(const ShardHost& host, Known& known) {
+void ReplicaSurvey::MeasureVitals(ReplicaHost& host, Known& known) {
   rebalance::ReplicaVitals& vitals = known.vitals;
   vitals.unconfirmed = vitals.unconfirmed && !host.replica().leader();
   vitals.fetch_error = host.receiver().LastingFailure();
@@ -68,18 +76,20 @@ void ReplicaSurvey::MeasureVitals(const ShardHost& host, Known& known) {
       (known.measured_bytes && std::max(bytes, before) - std::min(bytes, before) <= before / 16))
     return;
   known.measured_bytes = bytes;
-  const std::uint64_t total = host.engine().ApproximateBytes();
-  vitals.unflushed_bytes = std::min(total, host.engine().UnflushedBytes());
+  const std::uint64_t total = host.rows().ApproximateBytes();
+  vitals.unflushed_bytes = std::min(total, host.rows().UnflushedBytes());
   vitals.file_bytes = total - vitals.unflushed_bytes;
 }
 
-ReplicaReport ReplicaSurvey::Describe(const ShardHost& host, Duration elapsed) {
+ReplicaReport ReplicaSurvey::Describe(ShardReplica& replica, Duration elapsed) {
+  ReplicaHost& host = replica.host();
+  const ShardUsage usage = replica.MeasureUsage();
   ReplicaReport report;
   report.key = host.key();
   report.disk = host.disk().incarnation();
   report.leader = host.leading();
   report.voter = host.replica().config().IsVoter(host.key().replica);
-  report.behind = host.receiver().NeedsSnapshot();
+  report.behind = host.receiver().NeedsTransfer();
   report.epoch = host.replica().config().epoch;
   report.applied = host.facts().applied;
   report.keys = host.facts().keys;
@@ -89,11 +99,11 @@ ReplicaReport ReplicaSurvey::Describe(const ShardHost& host, Duration elapsed) {
     report.split = {split.range.depth, split.sweep_from.has_value()};
   }
   if (host.facts().hides_foreign_rows())
-    report.storage = {host.compacted_depth(), host.answer_bytes()};
-  report.limits = host.MeasureLimits();
-  report.remembered = {host.facts().sessions, host.facts().session_bytes, host.answer_bytes()};
-  const std::uint64_t operations = host.operations();
-  const Known first{operations, host.applied_writes(), host.local_reads(), host.direct_reads()};
+    report.storage = {usage.compacted_depth, usage.answer_bytes};
+  report.limits = usage.limits;
+  report.remembered = {host.facts().sessions, host.facts().session_bytes, usage.answer_bytes};
+  const std::uint64_t operations = usage.operations;
+  const Known first{operations, host.applied_writes(), usage.local_reads, usage.direct_reads};
   Known& known = known_.try_emplace(host.key(), first).first->second;
   MeasureVitals(host, known);
   const auto rate = [elapsed](std::uint64_t& last, std::uint64_t count) {
@@ -104,16 +114,16 @@ ReplicaReport ReplicaSurvey::Describe(const ShardHost& host, Duration elapsed) {
   report.ops_per_s = rate(known.operations, operations);
   known.vitals.writes_per_s = rate(known.writes, host.applied_writes());
   known.vitals.local_reads_per_s =
-      std::min(rate(known.local_reads, host.local_reads()), report.ops_per_s);
+      std::min(rate(known.local_reads, usage.local_reads), report.ops_per_s);
   known.vitals.direct_reads_per_s =
-      std::min(rate(known.direct_reads, host.direct_reads()), report.ops_per_s);
+      std::min(rate(known.direct_reads, usage.direct_reads), report.ops_per_s);
   report.vitals = known.vitals;
   // Only a busy shard splits for its load, and only then is the sample worth a look.
   constexpr double kMinOpsForHotTag = 100;
   // A split cannot be undone, so a replica assumes a hot tag until it could have found one.
   constexpr std::uint64_t kOperationsToDetect = 4096;
   report.split.hot_tag = report.ops_per_s >= kMinOpsForHotTag &&
-                         (host.HasHotTag() || operations < kOperationsToDetect);
+                         (HasHotTag(host.context()) || operations < kOperationsToDetect);
   return report;
 }
 

@@ -38,8 +38,8 @@ class ReplicaSurvey {
 
   void AddReadDirectly(std::span<const LocalShard> shards, std::vector<ReplicaKey>& keys);
   void AddNextInTurn(std::vector<ReplicaKey>& keys);
-  ReplicaReport Describe(const ShardHost& host, Duration elapsed);
-  static void MeasureVitals(const ShardHost& host, Known& known);
+  ReplicaReport Describe(ShardReplica& replica, Duration elapsed);
+  static void MeasureVitals(ReplicaHost& host, Known& known);
 
   std::map<ReplicaKey, Known> known_;
   ReplicaKey last_in_turn_;

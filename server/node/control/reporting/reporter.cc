@@ -78,7 +78,7 @@ void Reporter::Collect(Instant due) {
         surveys_.at(&worker).Take(worker, node_->local_shards));
     auto times = std::make_shared<HostTimes>(worker.TakeTimes());
     node_->control_executor().Post(
-        [this, collection, replicas, times, damaged = worker.repairs().Describe()] {
+        [this, collection, replicas, times, damaged = worker.replicas().repairs().Describe()] {
           std::ranges::copy(damaged, std::back_inserter(collection->report.health.damaged));
           MergeReplicas(replicas_, replicas->changed, replicas->removed);
           collection->times.Merge(*times);

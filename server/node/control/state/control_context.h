@@ -32,12 +32,12 @@ class ControlContext : public NodeShared {
   }
   Worker& control_worker() { return WorkerOf(kPlacementShard); }
   // The local replica of the placement group, preferring one that leads; null if there is none.
-  std::shared_ptr<ShardHost> FindPlacementHost() {
-    return control_worker().FindShard(kPlacementShard);
+  std::shared_ptr<PlacementShard> FindPlacement() {
+    return control_worker().replicas().FindPlacement();
   }
   bool LeadsPlacement() {
-    const auto host = stopping ? nullptr : FindPlacementHost();
-    return host && host->leading();
+    const auto replica = stopping ? nullptr : FindPlacement();
+    return replica && replica->host().leading();
   }
 
  private:

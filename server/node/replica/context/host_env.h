@@ -12,6 +12,7 @@
 #include "kv/api/rpc.h"
 #include "kv/base/executor.h"
 #include "kv/engine/disk.h"
+#include "kv/engine/row_cut.h"
 #include "server/node/clock/cluster_clock.h"
 #include "server/node/common/node_figures.h"
 #include "server/node/common/node_resources.h"
@@ -39,6 +40,7 @@ class HostEnv {
                          std::function<void(Result<CommandResult>)> done) = 0;
 
   // ---- of the node ----
+  NodeResources& resources() const { return state_; }
   NodeId node() const { return state_.node(); }
   const NodeConfig& config() const { return state_.config; }
   std::uint64_t map_version() const { return state_.map_version.load(std::memory_order_relaxed); }
@@ -78,6 +80,7 @@ class HostEnv {
   PurgeBudget& purge_budget() { return purge_budget_; }
   FlushScheduler& flush_scheduler() { return flush_scheduler_; }
   HostTimes& times() { return times_; }
+  const store::CutMemory& cut_memory() const { return cut_memory_; }  // of all backups
   SlowLog& slow_log() { return slow_log_; }
 
  private:
@@ -89,6 +92,7 @@ class HostEnv {
   FlushScheduler flush_scheduler_;
   HostTimes times_;
   SlowLog slow_log_;
+  const store::CutMemory cut_memory_ = store::RowCutOptions().memory;
 };
 
 }  // namespace decree::node

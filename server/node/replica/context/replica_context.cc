@@ -1,6 +1,7 @@
 #include "server/node/replica/context/replica_context.h"
 
 #include "kv/api/split.h"
+#include "kv/base/bug.h"
 #include "kv/base/mark.h"
 
 namespace decree::node {
@@ -23,6 +24,18 @@ ShardId ReplicaContext::group() const {
 RpcResponse ReplicaContext::SplitRefusal() const {
   SOMETIMES(request_refused_after_a_split);
   return AsSplitRefusal(AnswerFrame(), replica_.range());
+}
+
+std::optional<RpcResponse> ReplicaContext::CheckDepth(Depth assumed) const {
+  const ShardRange& range = facts().split.range;
+  const bool is_twin = range.depth != 0 && !range.IsAfterSplitOf(key_.shard);
+  if (assumed == range.depth && !is_twin) return std::nullopt;
+  if (assumed < range.depth && !is_twin) return SplitRefusal();
+  if (DECREE_BUG(SHALLOWER_REPLICA_SERVES)) return std::nullopt;
+  RpcResponse behind = Refusal();
+  behind.code = Errc::kUnavailable;
+  behind.detail = "this replica has not yet applied the split of shard " + ToString(key_.shard);
+  return behind;
 }
 
 RpcResponse ReplicaContext::AnswerFrame() const {

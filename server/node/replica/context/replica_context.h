@@ -1,7 +1,8 @@
-// What all parts of a ShardHost need to know: the replica's identity, its worker, and whether it is
+// What all parts of a replica need to know: its identity, its state, its worker, and whether it is
 // still open. Parts hold it by const reference; only the host changes it.
 #pragma once
 
+#include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -11,15 +12,21 @@
 #include "kv/api/rpc.h"
 #include "kv/api/shard_ranges.h"
 #include "kv/base/scope.h"
+#include "kv/state/state_machine.h"
 #include "server/node/replica/context/host_env.h"
 
 namespace decree::node {
 
 class ReplicaContext {
  public:
-  ReplicaContext(HostEnv& env, const store::Disk& disk, ReplicaKey key,
-                 const consensus::Replica& replica)
-      : env_(env), disk_health_(env.disk_health(disk)), key_(key), replica_(replica) {}
+  ReplicaContext(HostEnv& env, store::Disk& disk, ReplicaKey key, const consensus::Replica& replica,
+                 const store::StateMachine& machine)
+      : env_(env),
+        disk_(disk),
+        disk_health_(env.disk_health(disk)),
+        key_(key),
+        replica_(replica),
+        machine_(machine) {}
   ReplicaContext(const ReplicaContext&) = delete;
   ReplicaContext& operator=(const ReplicaContext&) = delete;
 
@@ -31,6 +38,11 @@ class ReplicaContext {
   HostEnv& env() const { return env_; }
   const NodeConfig& config() const { return env_.config(); }
   const ReplicaKey& key() const { return key_; }
+  store::Disk& disk() const { return disk_; }
+  const consensus::Replica& replica() const { return replica_; }
+  const store::MachineFacts& facts() const { return machine_.facts(); }  // as applied
+  Depth depth() const { return facts().split.range.depth; }
+  bool is_leader() const { return replica_.role() == consensus::Role::kLeader; }
   ShardId group() const;  // the id under which the replicas that it talks to are stored
   // HostLoop::Fail closes the host before it returns.
   bool closed() const { return closed_; }
@@ -46,6 +58,9 @@ class ReplicaContext {
   RpcResponse Refusal() const;      // the response of a replica that does not lead
   RpcResponse Busy(const char* detail) const;
   RpcResponse SplitRefusal() const;  // for a request that was admitted before a split
+  // X2: a replica serves a client's request only if both have the same view of the shard's range.
+  // None: the request may go on. kUnavailable: the replica has yet to apply a split.
+  std::optional<RpcResponse> CheckDepth(Depth assumed) const;
 
   // Call for every request that counts as load. `for_each_key` passes its keys to a visitor.
   template <class ForEachKey>
@@ -94,17 +109,22 @@ class ReplicaContext {
 
  private:
   HostEnv& env_;
+  store::Disk& disk_;
   DiskHealth& disk_health_;
   const std::shared_ptr<const void> reading_ = std::make_shared<char>();  // each read holds it
   const ReplicaKey key_;
   const consensus::Replica& replica_;
+  const store::StateMachine& machine_;
   Scope scope_;
   bool closed_ = false;
   enum class Heard : std::uint8_t { kNobody, kParent, kOwnGroup };
   Heard heard_ = Heard::kNobody;
 };
 
-// The calls that a part of a ShardHost may make back into its event loop.
+// For the requests that a replica holds when it closes.
+inline RpcResponse ClosingAnswer(Errc code) { return {code, "the replica is closing"}; }
+
+// The calls that a part of a replica may make back into its event loop.
 class HostLoop {
  public:
   // Has the host driven at the end of this turn.
@@ -118,6 +138,8 @@ class HostLoop {
   virtual RpcResponse Redirect() = 0;
   // True while an election is about to end. Requests then wait instead of being redirected.
   virtual bool AwaitsLeader() const = 0;
+  // Applies all chosen slots, and waits for the disk if it has to.
+  virtual void ApplyWaiting() = 0;
   // Closes the host after a storage error. Damaged rows are repaired; other errors fail the disk.
   virtual void Fail(const Error& error) = 0;
 

@@ -36,46 +36,51 @@ void MembershipChanger::Start(ChangeMembers&& change, RpcReply&& reply) {
     if (std::exchange(last_split_, change.move) != change.move) transaction_wait_ = {};
     transaction_wait_ = std::clamp(2 * transaction_wait_, kMinTransactionWait, kMaxTransactionWait);
   }
+  // Waiting for one that has already taken longer than the wait would only fail other transactions.
+  const bool stuck = service_.HasTransactionOlderThan(transaction_wait_);
   change_.emplace(std::move(change), std::move(reply), context_.Now(),
                   MaxElectionWait(context_.config().consensus),
-                  HasStuckIntent() ? Duration() : transaction_wait_);
+                  stuck ? Duration() : transaction_wait_);
   loop_.Mark();
-}
-
-// Waiting for one that has already taken longer than the wait would only fail other transactions.
-bool MembershipChanger::HasStuckIntent() const {
-  if (kv_ == nullptr) return false;
-  const auto wait_ms = static_cast<WallMs>(transaction_wait_ / 1ms);
-  return std::ranges::any_of(kv_->transactions().locks().intents(), [&](const auto& intent) {
-    return intent.second.prepared_at_ms + wait_ms < kv_->facts().time_ms;
-  });
-}
-
-bool MembershipChanger::Excludes(const CommandView& command) const {
-  if (!change_ || !change_->splits() || command.kind != CommandKind::kTransactionStep) return false;
-  const Result<txn::Step> step = Decode<txn::Step>(command.value);
-  return step && std::holds_alternative<txn::Prepare>(*step);
 }
 
 bool MembershipChanger::Step() {
   if (!change_ || warming_) return false;
-  if (writes_.HasWaiting()) change_->OnWriteWaits(context_.Now());
-  if (change_->splits() && kv_ != nullptr && !DECREE_BUG(SPLIT_IGNORES_INTENTS)) {
-    const txn::ShardState& state = kv_->transactions();
-    const WallMs time = replica_.ReadyLeader() ? writes_.clock().Time() : kv_->facts().time_ms;
-    change_->SetTransactionsOpen(!state.locks().empty() || state.participant.IsFenced(time));
+  if (service_.HasWaitingWrites()) change_->OnWriteWaits(context_.Now());
+  if (change_->splits() && !DECREE_BUG(SPLIT_IGNORES_INTENTS)) {
+    change_->SetTransactionsOpen(service_.HasOpenTransactions());
   }
   const bool held = change_->holds_writes();
   const MemberChange::Progress progress = change_->Step(replica_, context_.Now());
   if (progress == MemberChange::Progress::kFinished) {
     change_.reset();
-    writes_.EndPauseIfReady();
+    EndPauseIfReady();
     return true;
   }
-  if (held && !change_->holds_writes()) writes_.EndPauseIfReady();
-  if (!held && change_->holds_writes()) writes_.BeginPause();
+  if (held && !change_->holds_writes()) EndPauseIfReady();
+  if (!held && change_->holds_writes()) BeginPause();
   loop_.WakeAt(deadline());
   return progress == MemberChange::Progress::kMoved;
+}
+
+void MembershipChanger::BeginPause() {
+  pause_.OnHold(replica_.config().epoch);
+  if (service_.HasWaitingWrites()) pause_.OnWriteWaits(context_.Now());
+}
+
+void MembershipChanger::EndPauseIfReady() {
+  if (replica_.ReadyLeader()) pause_.OnResume(context_.Now(), replica_.config().epoch);
+}
+
+void MembershipChanger::OnRoleChanged() {
+  if (context_.is_leader()) return EndPauseIfReady();
+  if (!WritesAwaitElection()) pause_.OnLost();
+}
+
+// After a cutover they wait for the whole campaign, because this replica usually wins it.
+bool MembershipChanger::WritesAwaitElection() const {
+  const bool candidate = replica_.role() == consensus::Role::kCandidate;
+  return loop_.AwaitsLeader() || (candidate && pause_.holding());
 }
 
 void MembershipChanger::Close(const RpcResponse& answer) {

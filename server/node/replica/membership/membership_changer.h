@@ -1,5 +1,5 @@
-// Runs a shard's membership changes and leadership transfers, one at a time, and tells the write
-// pipeline when a Seal pauses writes.
+// Runs a shard's membership changes and leadership transfers, one at a time, and measures the
+// pause of writes that a Seal causes.
 #pragma once
 
 #include <optional>
@@ -9,25 +9,24 @@
 #include "server/node/replica/context/replica_context.h"
 #include "server/node/replica/membership/cache_warmer.h"
 #include "server/node/replica/membership/member_change.h"
-#include "server/node/replica/write/write_pipeline.h"
+#include "server/node/replica/replica_service.h"
+#include "server/node/replica/write/switch_pause.h"
 
 namespace decree::node {
 
 class MembershipChanger {
  public:
-  MembershipChanger(const ReplicaContext& context, HostLoop& loop, consensus::Replica& replica,
-                    const store::StateMachine& machine, WritePipeline& writes)
+  MembershipChanger(const ReplicaContext& context, HostLoop& loop, ReplicaService& service,
+                    consensus::Replica& replica, const store::StateMachine& machine)
       : context_(context),
         loop_(loop),
+        service_(service),
         replica_(replica),
-        kv_(dynamic_cast<const store::KvMachine*>(&machine)),
-        writes_(writes),
         warmer_(context, machine) {}
 
   // A client reads or writes this key.
   void OnRequest(std::string_view key) { warmer_.OnRequest(key); }
-  // X5: no new transaction may prepare while a Split waits for the open ones.
-  bool Excludes(const CommandView& command) const;
+  bool splitting() const { return change_ && change_->splits(); }
 
   void Start(ChangeMembers&& change, RpcReply&& reply);
   // Advances the current change, if any. True: the replica may have new output.
@@ -36,16 +35,26 @@ class MembershipChanger {
   Instant deadline() const { return change_ && !warming_ ? change_->deadline() : kNever; }
   void Close(const RpcResponse& answer);
 
+  // ---- the pause of writes ----
+  void OnWriteArrived() {
+    if (pause_.holding()) pause_.OnWriteWaits(context_.Now());
+  }
+  void OnRoleChanged();
+  // Whether a replica that does not lead should keep its writes, because it may lead in a moment.
+  bool WritesAwaitElection() const;
+  const SwitchPause& pause() const { return pause_; }
+
  private:
-  bool HasStuckIntent() const;
+  void BeginPause();
+  void EndPauseIfReady();
 
   const ReplicaContext& context_;
   HostLoop& loop_;
+  ReplicaService& service_;
   consensus::Replica& replica_;
-  const store::KvMachine* const kv_;  // null in the placement group
-  WritePipeline& writes_;
 
   CacheWarmer warmer_;
+  SwitchPause pause_;
   std::optional<MemberChange> change_;
   MoveId last_split_;
   Duration transaction_wait_{};  // of its latest attempt

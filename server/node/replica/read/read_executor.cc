@@ -56,7 +56,7 @@ Result<std::string> ReadPart(const store::RowView& view, const ShardScan& scan,
 }
 
 std::optional<Result<ReadResult>> ReadExecutor::TryRead(const ReadRequest& request) {
-  Result<ReadResult> result = kv_->Read(request, store::ReadMode::kNonBlocking);
+  Result<ReadResult> result = kv_.Read(request, store::ReadMode::kNonBlocking);
   if (result || result.error() == Errc::kNotFound) return result;
   if (store::WouldBlock(result)) missed_key_ = request.key;
   return std::nullopt;
@@ -68,21 +68,21 @@ void ReadExecutor::Execute(const ReadRequest& request, RpcReply&& reply) {
   if (request.key == missed_key_) {
     missed_key_.clear();  // a second search of the memory would miss again
   } else {
-    const Result<ReadResult> result = kv_->Read(request, store::ReadMode::kNonBlocking);
+    const Result<ReadResult> result = kv_.Read(request, store::ReadMode::kNonBlocking);
     if (!store::WouldBlock(result)) return Answer(EncodeResult(result), reply);
   }
   auto done = Defer(std::move(reply));
   if (!done) return;
   engine_.GetCachedInBackground(
       store::DataKey(request.key),
-      [done = std::move(done), now = kv_->facts().time()](const auto& row) {
+      [done = std::move(done), now = kv_.facts().time()](const auto& row) {
         done(EncodeResult(store::ToReadResult(row, now)));
       });
 }
 
 // All keys come from one state: one turn of the worker, or one view.
 void ReadExecutor::Execute(const ReadManyRequest& request, RpcReply&& reply) {
-  const ShardTime now = kv_->facts().time();
+  const ShardTime now = kv_.facts().time();
   const Result<ReadManyResult> result = store::ReadKeys(NonBlockingGet(engine_), request, now);
   if (!store::WouldBlock(result)) return Answer(EncodeResult(result), reply);
   auto done = Defer(std::move(reply));
@@ -94,8 +94,8 @@ void ReadExecutor::Execute(const ReadManyRequest& request, RpcReply&& reply) {
 }
 
 void ReadExecutor::Execute(const txn::ReadBatch& request, RpcReply&& reply) {
-  const ShardTime now = kv_->facts().time();
-  const std::uint64_t version = kv_->facts().last_version;
+  const ShardTime now = kv_.facts().time();
+  const std::uint64_t version = kv_.facts().last_version;
   if (std::ranges::any_of(request.ops, IsRange, &BatchOp::kind)) {
     auto read = [try_get = NonBlockingGet(engine_), request, now, version](
                     const store::RowView& view, store::ReadMode mode) {
@@ -120,7 +120,7 @@ void ReadExecutor::Execute(const txn::ReadBatch& request, RpcReply&& reply) {
 
 template <class Read>
 void ReadExecutor::Scan(std::string_view prefix, Read read, RpcReply&& reply) {
-  const ShardRange own = kv_->HasForeignRows() ? ScannedRange(*kv_) : ShardRange();
+  const ShardRange own = kv_.HasForeignRows() ? ScannedRange(kv_) : ShardRange();
   Body body;
   const auto try_read = [&](const store::RowView& view) {
     body = read(view, store::ReadMode::kNonBlocking);
@@ -136,7 +136,7 @@ void ReadExecutor::Scan(std::string_view prefix, Read read, RpcReply&& reply) {
 }
 
 void ReadExecutor::Execute(const ScanRequest& request, RpcReply&& reply) {
-  auto read = [request, now = kv_->facts().time_ms, range = ScannedRange(*kv_)](
+  auto read = [request, now = kv_.facts().time_ms, range = ScannedRange(kv_)](
                   const store::RowView& view, store::ReadMode mode) {
     return EncodeResult(store::ScanPage(view, request, now, mode, range));
   };
@@ -144,7 +144,7 @@ void ReadExecutor::Execute(const ScanRequest& request, RpcReply&& reply) {
 }
 
 void ReadExecutor::Execute(const ShardScan& scan, RpcReply&& reply) {
-  auto read = [scan, cut = *scan.cut, now = kv_->facts().time(), range = ScannedRange(*kv_)](
+  auto read = [scan, cut = *scan.cut, now = kv_.facts().time(), range = ScannedRange(kv_)](
                   const store::RowView& view, store::ReadMode mode) {
     return ReadPart(view, scan, cut, now, range, mode);
   };
@@ -165,7 +165,7 @@ void ReadExecutor::Answer(Body body, const RpcReply& reply) const {
 }
 
 std::uint32_t ReadExecutor::UsagePercent() const {
-  return store::Quota{kv_->quotas().scale * kMaxPendingReads}.Percent(pending_.size());
+  return store::Quota{kv_.quotas().scale * kMaxPendingReads}.Percent(pending_.size());
 }
 
 std::function<void(ReadExecutor::Body)> ReadExecutor::Defer(RpcReply&& reply) {
@@ -182,7 +182,7 @@ std::function<void(ReadExecutor::Body)> ReadExecutor::Defer(RpcReply&& reply) {
   const Instant now = context_.Now();
   const std::uint64_t id = ++last_id_;
   pending_.emplace_hint(pending_.end(), id,
-                        Pending{std::move(reply), now, kv_->facts().split.range.depth});
+                        Pending{std::move(reply), now, kv_.facts().split.range.depth});
   return context_.AfterRead([this, id](Body body) { Finish(id, std::move(body)); });
 }
 
@@ -193,7 +193,7 @@ void ReadExecutor::Finish(std::uint64_t id, Body body) {
   const Instant now = context_.Now();
   context_.env().slow_log().NoteRead(context_.key().shard, {read.started, read.started, now});
   // After a split, the rows may have been removed meanwhile.
-  if (read.depth != kv_->facts().split.range.depth) return read.reply(context_.SplitRefusal());
+  if (read.depth != kv_.facts().split.range.depth) return read.reply(context_.SplitRefusal());
   Answer(std::move(body), read.reply);
 }
 

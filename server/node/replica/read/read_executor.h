@@ -47,9 +47,8 @@ struct ReplicaRead {
 
 class ReadExecutor {
  public:
-  // `kv` is null in the placement group, where nothing may be executed.
   ReadExecutor(const ReplicaContext& context, store::PendingRows& engine,
-               const store::KvMachine* kv, TombstoneTracker& tombstones)
+               const store::KvMachine& kv, TombstoneTracker& tombstones)
       : context_(context), engine_(engine), tombstones_(tombstones), kv_(kv) {}
   ReadExecutor(const ReadExecutor&) = delete;
   ReadExecutor& operator=(const ReadExecutor&) = delete;
@@ -85,7 +84,7 @@ class ReadExecutor {
   const ReplicaContext& context_;
   store::PendingRows& engine_;
   TombstoneTracker& tombstones_;
-  const store::KvMachine* const kv_;
+  const store::KvMachine& kv_;
 
   std::map<std::uint64_t, Pending> pending_;
   std::uint64_t last_id_ = 0;

@@ -28,8 +28,8 @@ bool LocksARange(const txn::Intent& intent) {
 }  // namespace
 
 void ReadPublisher::Publish() {
-  if (kv_ == nullptr || context_.closed()) return;
-  const store::MachineFacts& facts = kv_->facts();
+  if (context_.closed()) return;
+  const store::MachineFacts& facts = kv_.facts();
   // A learner may lag without limit, and a twin still has its parent's rows. Voters change only
   // with the epoch, and the search would cost every pass a cache miss.
   const bool known_voter = state_.epoch && state_.epoch == facts.config.epoch;
@@ -37,9 +37,9 @@ void ReadPublisher::Publish() {
   state_.rows_version = state_.rows->version();
   state_.epoch = facts.config.epoch;
   state_.range = facts.split.range;
-  state_.has_foreign_rows = kv_->HasForeignRows();
+  state_.has_foreign_rows = kv_.HasForeignRows();
   state_.time = facts.time();
-  state_.first_expiry = kv_->FirstExpiry();
+  state_.first_expiry = kv_.FirstExpiry();
   state_.leads = replica_.role() == consensus::Role::kLeader;
   state_.clock_base = clock_.Base();
   UpdateLease();
@@ -49,7 +49,7 @@ void ReadPublisher::Publish() {
 // A follower may apply a slot as soon as the leader has announced it, so the leader's reads have to
 // respect its chosen slots just as a follower's respect the received ones.
 void ReadPublisher::UpdateLease() {
-  const Slot applied = kv_->facts().applied;
+  const Slot applied = kv_.facts().applied;
   const auto until = state_.leads ? replica_.ReadsUntil() : replica_.ReadLeaseUntil();
   Slot last = state_.leads ? replica_.chosen() : replica_.received();
   if (!state_.leads && DECREE_BUG(HOLDER_IGNORES_RECEIVED)) last = replica_.chosen();
@@ -65,7 +65,7 @@ void ReadPublisher::UpdateLease() {
   WallMs latest = state_.time.now;
   for (const auto& slot : state_.unapplied) latest = std::max(latest, slot->time_ms());
   for (const auto& [id, locks] : locks_) {
-    if (locks.first_expiry <= latest && LocksARange(*kv_->transactions().locks().Find(id)))
+    if (locks.first_expiry <= latest && LocksARange(*kv_.transactions().locks().Find(id)))
       state_.lease_until = {};
   }
 }
@@ -74,7 +74,7 @@ void ReadPublisher::UpdateLease() {
 void ReadPublisher::UpdateUnapplied(Slot last) {
   auto& slots = state_.unapplied;
   if (std::exchange(ballot_, replica_.promised()) != replica_.promised()) slots.clear();
-  const Slot before = std::exchange(applied_, kv_->facts().applied);
+  const Slot before = std::exchange(applied_, kv_.facts().applied);
   DECREE_CHECK(before <= applied_ && applied_ <= last);
   const auto done = std::min<std::uint64_t>(applied_.value - before.value, slots.size());
   slots.erase(slots.begin(), slots.begin() + static_cast<std::ptrdiff_t>(done));
@@ -84,7 +84,7 @@ void ReadPublisher::UpdateUnapplied(Slot last) {
 }
 
 void ReadPublisher::UpdateLocks() {
-  const txn::LockTable& table = kv_->transactions().locks();
+  const txn::LockTable& table = kv_.transactions().locks();
   std::erase_if(locks_, [&](const auto& known) { return table.Find(known.first) == nullptr; });
   state_.locked.clear();
   state_.lock_delays_expiry = false;

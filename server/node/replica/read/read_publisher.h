@@ -19,9 +19,8 @@ namespace decree::node {
 
 class ReadPublisher {
  public:
-  // `kv` is null in the placement group, which publishes nothing.
   ReadPublisher(const ReplicaContext& context, consensus::Replica& replica,
-                const store::PendingRows& rows, const store::KvMachine* kv,
+                const store::PendingRows& rows, const store::KvMachine& kv,
                 const TombstoneTracker& tombstones, const LeaderClock& clock)
       : context_(context),
         replica_(replica),
@@ -61,7 +60,7 @@ class ReadPublisher {
 
   const ReplicaContext& context_;
   consensus::Replica& replica_;
-  const store::KvMachine* const kv_;
+  const store::KvMachine& kv_;
   const LeaderClock& clock_;
 
   ReadState state_;

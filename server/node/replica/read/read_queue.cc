@@ -49,19 +49,19 @@ txn::AccessSet ReadSetOf(const ReplicaRead& read) {
 
 template <class Run>
 ReadQueue::Query ReadQueue::UnlessSplit(Run run) const {
-  return [this, depth = kv_->facts().split.range.depth, run = std::move(run)](RpcReply&& to) {
-    const bool has_split = kv_->facts().split.range.depth != depth;
+  return [this, depth = kv_.facts().split.range.depth, run = std::move(run)](RpcReply&& to) {
+    const bool has_split = kv_.facts().split.range.depth != depth;
     if (has_split && !DECREE_BUG(HELD_READS_OUTLIVE_A_SPLIT)) return to(context_.SplitRefusal());
     run(std::move(to));
   };
 }
 
 bool ReadQueue::IsCurrent(Instant arrived) {
-  const WallMs first_expiry = kv_->FirstExpiry();
+  const WallMs first_expiry = kv_.FirstExpiry();
   if (first_expiry == store::kNoExpiry || DECREE_BUG(READ_BY_OLD_TIME)) return true;
   if (!replica_.ReadyLeader() || !clock_.Start()) return false;
   clock_.Time();  // which adjusts the base
-  return IsTimeRecent(kv_->facts().time_ms, first_expiry, clock_.Base(), arrived);
+  return IsTimeRecent(kv_.facts().time_ms, first_expiry, clock_.Base(), arrived);
 }
 
 template <class Request>
@@ -72,7 +72,7 @@ bool ReadQueue::IsCurrentFor(const Request& request, Instant arrived) {
 template <class Request>
 bool ReadQueue::NeverExpires(const Request& request) const {
   if constexpr (std::is_same_v<Request, ReadRequest>) {
-    const Result<RowHead> head = kv_->TryHead(request.key);
+    const Result<RowHead> head = kv_.TryHead(request.key);
     return head && head->expires_at_ms == 0;
   }
   return false;
@@ -117,7 +117,7 @@ bool ReadQueue::ResumeCurrent() {
     }
   }
   return !awaiting_time_.empty() && replica_.inflight() == 0 &&
-         kv_->facts().applied == replica_.chosen();
+         kv_.facts().applied == replica_.chosen();
 }
 
 template <class Request>
@@ -164,6 +164,7 @@ void ReadQueue::Count(std::string_view key) {
 }
 
 std::optional<Result<ReadResult>> ReadQueue::TryRead(const ReadRequest& request) {
+  membership_.OnRequest(request.key);
   if (!MayAnswer(request, context_.Now()) || !Owns(state_.range, request.key)) return std::nullopt;
   std::optional<Result<ReadResult>> result = executor_.TryRead(request);
   if (!result) return result;
@@ -173,7 +174,8 @@ std::optional<Result<ReadResult>> ReadQueue::TryRead(const ReadRequest& request)
 }
 
 void ReadQueue::Read(ReadRequest&& request, RpcReply&& reply, Duration timeout) {
-  if (context_.closed() || !kv_) return reply(context_.Refusal());
+  membership_.OnRequest(request.key);
+  if (context_.closed()) return reply(context_.Refusal());
   Count(request.key);
   Consistency consistency = request.consistency;
   if (DECREE_BUG(REMOVED_MEMBER_SERVES_READS) && !replica_.config().Find(context_.key().replica)) {
@@ -183,46 +185,46 @@ void ReadQueue::Read(ReadRequest&& request, RpcReply&& reply, Duration timeout) 
 }
 
 void ReadQueue::ReadMany(ReadManyRequest&& request, RpcReply&& reply, Duration timeout) {
-  if (context_.closed() || !kv_) return reply(context_.Refusal());
+  if (context_.closed()) return reply(context_.Refusal());
   for (const std::string& key : request.keys) Count(key);
   const Consistency consistency = request.consistency;
   Submit(consistency, std::move(request), std::move(reply), timeout);
 }
 
 void ReadQueue::ReadBatch(txn::ReadBatch&& request, RpcReply&& reply, Duration timeout) {
-  if (context_.closed() || !kv_) return reply(context_.Refusal());
+  if (context_.closed()) return reply(context_.Refusal());
   for (const BatchOp& op : request.ops) Count(op.key);
   Submit(Consistency::kLinearizable, std::move(request), std::move(reply), timeout);
 }
 
 void ReadQueue::Scan(ScanRequest&& request, RpcReply&& reply) {
-  if (context_.closed() || !kv_) return reply(context_.Refusal());
+  if (context_.closed()) return reply(context_.Refusal());
   Count(request.prefix);
   const Consistency consistency = request.consistency;
   Submit(consistency, std::move(request), std::move(reply));
 }
 
 void ReadQueue::Scan(ShardScan&& scan, RpcReply&& reply) {
-  if (context_.closed() || !kv_) return reply(context_.Refusal());
+  if (context_.closed()) return reply(context_.Refusal());
   Count(scan.bounds.prefix);
   const Consistency consistency = scan.consistency;
   Submit(consistency, std::move(scan), std::move(reply));
 }
 
 void ReadQueue::Read(ReplicaRead&& read, RpcReply&& reply) {
-  if (context_.closed() || !kv_) return reply(context_.Refusal());
+  if (context_.closed()) return reply(context_.Refusal());
   Submit(Consistency::kLinearizable, std::move(read), std::move(reply));
 }
 
 void ReadQueue::AfterBarrier(Query query, RpcReply&& reply) {
-  if (context_.closed() || !kv_) return reply(context_.Refusal());
+  if (context_.closed()) return reply(context_.Refusal());
   Enqueue(UnlessSplit(std::move(query)), std::move(reply));
 }
 
 void ReadQueue::ReadSlot(RpcReply&& reply) {
   auto query = [this](RpcReply&& to) {
     RpcResponse response = context_.AnswerFrame();
-    response.body = Encode(BackupSlot{kv_->facts().applied});
+    response.body = Encode(BackupSlot{kv_.facts().applied});
     to(std::move(response));
   };
   AfterBarrier(std::move(query), std::move(reply));
@@ -279,7 +281,6 @@ void ReadQueue::OnRoundsDecided(const std::vector<consensus::ReadReady>& ready) 
 }
 
 void ReadQueue::Execute(bool allowed, const Query& query, RpcReply&& reply) const {
-  DECREE_CHECK(kv_ != nullptr);
   if (!allowed || context_.closed()) return reply(context_.Refusal());
   query(std::move(reply));
 }

@@ -15,32 +15,32 @@
 #include "kv/state/state_machine.h"
 #include "server/node/replica/context/replica_context.h"
 #include "server/node/replica/read/read_executor.h"
-#include "server/node/replica/write/leader_clock.h"
+#include "server/node/replica/replica_host.h"
 #include "server/node/txn/lock_queue.h"
 
 namespace decree::node {
 
 class ReadQueue {
  public:
-  // `kv` is null in the placement group, which refuses these reads.
-  ReadQueue(const ReplicaContext& context, HostLoop& loop, consensus::Replica& replica,
-            const store::KvMachine* kv, LockQueue& locks, ReadExecutor& executor,
-            LeaderClock& clock, const ReadState& state)
-      : context_(context),
-        loop_(loop),
-        replica_(replica),
+  ReadQueue(ReplicaHost& host, const store::KvMachine& kv, LockQueue& locks, ReadExecutor& executor,
+            const ReadState& state)
+      : context_(host.context()),
+        loop_(host),
+        replica_(host.replica()),
+        clock_(host.clock()),
+        membership_(host.membership()),
         kv_(kv),
         locks_(locks),
         executor_(executor),
-        clock_(clock),
         state_(state) {}
   ReadQueue(const ReadQueue&) = delete;
   ReadQueue& operator=(const ReadQueue&) = delete;
 
+  const ReplicaContext& context() const { return context_; }
   // `timeout` is the sender's.
-  void Read(ReadRequest&& request, RpcReply&& reply, Duration timeout);
-  void ReadMany(ReadManyRequest&& request, RpcReply&& reply, Duration timeout);
-  void ReadBatch(txn::ReadBatch&& request, RpcReply&& reply, Duration timeout);
+  void Read(ReadRequest&& request, RpcReply&& reply, Duration timeout = kDefaultTimeout);
+  void ReadMany(ReadManyRequest&& request, RpcReply&& reply, Duration timeout = kDefaultTimeout);
+  void ReadBatch(txn::ReadBatch&& request, RpcReply&& reply, Duration timeout = kDefaultTimeout);
   void Scan(ScanRequest&& request, RpcReply&& reply);
   void Scan(ShardScan&& scan, RpcReply&& reply);
   void Read(ReplicaRead&& read, RpcReply&& reply);
@@ -94,10 +94,11 @@ class ReadQueue {
   const ReplicaContext& context_;
   HostLoop& loop_;
   consensus::Replica& replica_;
-  const store::KvMachine* const kv_;
+  LeaderClock& clock_;
+  MembershipChanger& membership_;
+  const store::KvMachine& kv_;
   LockQueue& locks_;
   ReadExecutor& executor_;
-  LeaderClock& clock_;
   const ReadState& state_;
 
   std::vector<PendingRead> waiting_;                              // for the next round

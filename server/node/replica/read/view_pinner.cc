@@ -2,11 +2,12 @@
 
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
+#include "kv/state/kv_rows.h"
 
 namespace decree::node {
 
 std::shared_ptr<const PinnedView> ViewPinner::Pin() const {
-  DECREE_CHECK(kv_ != nullptr && !context_.closed());
+  DECREE_CHECK(!context_.closed());
   auto pinned = std::make_shared<PinnedView>();
   ++*views_;
   pinned->replica = {nullptr, [views = views_](const void*) { --*views; }};
@@ -17,10 +18,21 @@ std::shared_ptr<const PinnedView> ViewPinner::Pin() const {
   pinned->view = rows_.View();
   pinned->node = context_.env().node();
   pinned->shard = context_.key().shard;
-  pinned->range = kv_->facts().split.range;
-  pinned->has_foreign_rows = kv_->HasForeignRows();
-  pinned->time = kv_->facts().time();
+  pinned->range = kv_.facts().split.range;
+  pinned->has_foreign_rows = kv_.HasForeignRows();
+  pinned->time = kv_.facts().time();
   return pinned;
+}
+
+std::shared_ptr<store::RowCut> ViewPinner::TakeCut() const {
+  return rows_.TakeCut({store::DataKey(""),
+                        {std::string(store::kFactsKey), std::string(store::kClockOffsetKey)},
+                        context_.env().cut_memory(),
+                        compactor_.PinRows()});
+}
+
+bool ViewPinner::IsFenced() const {
+  return kv_.transactions().participant.IsFenced(host_.clock().Time());
 }
 
 void ViewPinner::WhenReadable(std::string prefix, Then then, RpcReply&& reply) {
@@ -30,7 +42,7 @@ void ViewPinner::WhenReadable(std::string prefix, Then then, RpcReply&& reply) {
 }
 
 void ViewPinner::WhenTimeIsCurrent(Then then, RpcReply&& reply) {
-  if (replica_.role() != consensus::Role::kLeader) return reply(loop_.Redirect());
+  if (replica_.role() != consensus::Role::kLeader) return reply(host_.Redirect());
   reads_.Read(ReplicaRead{std::nullopt, std::move(then)}, std::move(reply));
 }
 
@@ -39,22 +51,23 @@ void ViewPinner::Drain(Then then, RpcReply&& reply) {
   if (replica_.role() == consensus::Role::kLeader) writes_.SetHold(WriteHold::kPrepares);
   auto wait = [this, then = std::move(then)](RpcReply&& to) {
     if (writes_.hold() == WriteHold::kNone) return to(context_.Busy("the pause has ended"));
-    Await([this] { return !store::HasPreparedWrites(*kv_) && !writes_.PreparesAWrite(); }, then,
+    Await([this] { return !store::HasPreparedWrites(kv_) && !writes_.PreparesAWrite(); }, then,
           std::move(to));
   };
   WhenTimeIsCurrent(std::move(wait), std::move(reply));
 }
 
 void ViewPinner::Freeze(Then then, RpcReply&& reply) {
-  if (replica_.role() != consensus::Role::kLeader) return reply(loop_.Redirect());
+  if (replica_.role() != consensus::Role::kLeader) return reply(host_.Redirect());
   if (writes_.hold() == WriteHold::kNone) return reply(context_.Busy("the pause has ended"));
   writes_.SetHold(WriteHold::kAll);
-  Await([this] { return replica_.inflight() == 0 && kv_->facts().applied == replica_.chosen(); },
+  Await([this] { return replica_.inflight() == 0 && kv_.facts().applied == replica_.chosen(); },
         std::move(then), std::move(reply));
 }
 
 void ViewPinner::WhenApplied(Slot slot, Then then, RpcReply&& reply) {
-  Await([this, slot] { return kv_->facts().applied >= slot; }, std::move(then), std::move(reply));
+  if (host_.damage().damaged()) return reply({Errc::kCorruption, "the replica is damaged"});
+  Await([this, slot] { return kv_.facts().applied >= slot; }, std::move(then), std::move(reply));
 }
 
 void ViewPinner::Resume() {
@@ -64,7 +77,7 @@ void ViewPinner::Resume() {
 }
 
 void ViewPinner::Await(std::function<bool()> ready, Then then, RpcReply&& reply) {
-  DECREE_CHECK(kv_ != nullptr && !context_.closed());
+  DECREE_CHECK(!context_.closed());
   Refuse(context_.Busy("another snapshot is being taken"));
   ready_ = std::move(ready);
   then_ = std::move(then);

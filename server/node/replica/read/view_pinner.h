@@ -22,14 +22,12 @@ class ViewPinner {
  public:
   using Then = std::function<void(RpcReply&&)>;
 
-  // `kv` is null in the placement group, which must take no step.
-  ViewPinner(const ReplicaContext& context, HostLoop& loop, const consensus::Replica& replica,
-             store::PendingRows& rows, const store::KvMachine* kv, WritePipeline& writes,
-             ReadQueue& reads, const SplitCompactor& compactor)
-      : context_(context),
-        loop_(loop),
-        replica_(replica),
-        rows_(rows),
+  ViewPinner(ReplicaHost& host, const store::KvMachine& kv, WritePipeline& writes, ReadQueue& reads,
+             const SplitCompactor& compactor)
+      : host_(host),
+        context_(host.context()),
+        replica_(host.replica()),
+        rows_(host.rows()),
         kv_(kv),
         writes_(writes),
         reads_(reads),
@@ -37,8 +35,11 @@ class ViewPinner {
   ViewPinner(const ViewPinner&) = delete;
   ViewPinner& operator=(const ViewPinner&) = delete;
 
+  const ReplicaContext& context() const { return context_; }
   std::shared_ptr<const PinnedView> Pin() const;
-  store::ShardStamp Stamp() const { return store::StampOf(*kv_); }
+  std::shared_ptr<store::RowCut> TakeCut() const;  // of what a backup restores
+  bool IsFenced() const;                           // by a backup, against transactions
+  store::ShardStamp Stamp() const { return store::StampOf(kv_); }
   bool HasViews() const { return *views_ != 0; }
 
   // A linearizable read of the prefix. Nothing else is needed for a snapshot of one shard.
@@ -50,7 +51,7 @@ class ViewPinner {
   void Confirm(Then then, RpcReply&& reply) {
     reads_.AfterBarrier(std::move(then), std::move(reply));
   }
-  void WhenApplied(Slot slot, Then then, RpcReply&& reply);  // for a follower
+  void WhenApplied(Slot slot, Then then, RpcReply&& reply);  // for a follower without damage
   void Resume();                                             // ends Drain and Freeze
 
   void RunIfReady();                       // at the end of each pass of the host
@@ -59,11 +60,11 @@ class ViewPinner {
  private:
   void Await(std::function<bool()> ready, Then then, RpcReply&& reply);
 
+  ReplicaHost& host_;
   const ReplicaContext& context_;
-  HostLoop& loop_;
   const consensus::Replica& replica_;
   store::PendingRows& rows_;
-  const store::KvMachine* const kv_;
+  const store::KvMachine& kv_;
   WritePipeline& writes_;
   ReadQueue& reads_;
   const SplitCompactor& compactor_;

@@ -22,7 +22,7 @@ void WatchService::Watch(WatchRequest&& request, RpcReply&& reply) {
 }
 
 void WatchService::Add(WatchRequest&& request, RpcReply&& reply) {
-  if (context_.closed() || !kv_) return reply(context_.Refusal());
+  if (context_.closed()) return reply(context_.Refusal());
   if (!leadership_.leads()) return reply(loop_.Redirect());
   RefuseAfterSplit();
   if (!request.filter) NotePrefix(request.prefix);
@@ -37,15 +37,15 @@ void WatchService::Flush(std::uint64_t subscription) {
 }
 
 void WatchService::Advance(std::uint64_t subscription, WallMs time_ms) {
-  if (context_.closed() || !kv_ || !leadership_.leads()) return;
+  if (context_.closed() || !leadership_.leads()) return;
   writes_.watch_clock().AdvanceTo(time_ms);
   watchers_.FlushAt(subscription, time_ms);
   Serve();
 }
 
 void WatchService::KeepHistoryOf(const PrefixFilter& filter, const ShardRange& range) {
-  if (context_.closed() || !kv_ || !leadership_.leads()) return;
-  const std::size_t limit = kv_->quotas().prefixes.own;
+  if (context_.closed() || !leadership_.leads()) return;
+  const std::size_t limit = kv_.quotas().prefixes.own;
   for (const SubscribedPrefix& prefix : filter.prefixes()) {
     if (prefixes_.size() >= limit) return;
     if (prefix.own_history && (!prefix.hash || range.Contains(*prefix.hash)))
@@ -55,11 +55,10 @@ void WatchService::KeepHistoryOf(const PrefixFilter& filter, const ShardRange& r
 
 void WatchService::Serve() {
   if (context_.closed() || !leadership_.leads() || watchers_.empty()) return;
-  DECREE_CHECK(kv_ != nullptr);
   RefuseAfterSplit();
   writes_.watch_clock().WantLease();
   RenewHistory();
-  watchers_.Serve(*kv_, IsWatched(), context_.AnswerFrame(), context_.Now(),
+  watchers_.Serve(kv_, IsWatched(), context_.AnswerFrame(), context_.Now(),
                   writes_.watch_clock().Close());
   loop_.WakeAt(deadline());
   // One large value can be due to hundreds of watchers. The worker's other tasks run in between.
@@ -73,7 +72,7 @@ void WatchService::Serve() {
 
 // X17: an answer would move the watcher's position past events of the other half.
 void WatchService::RefuseAfterSplit() {
-  const Depth depth = kv_->facts().split.range.depth;
+  const Depth depth = kv_.facts().split.range.depth;
   if (std::exchange(depth_, depth) == depth || watchers_.empty()) return;
   if (!DECREE_BUG(POLL_SURVIVES_SPLIT)) watchers_.Refuse(context_.SplitRefusal());
 }
@@ -83,16 +82,16 @@ void WatchService::RefuseAfterSplit() {
 // lease, it could report an earlier time than its predecessor did.
 bool WatchService::IsWatched() {
   if (writes_.watch_clock().AwaitsLease()) return false;
-  return kv_->history().watched_until_ms >
+  return kv_.history().watched_until_ms >
          writes_.clock().Time() + context_.config().history.keep_ms;
 }
 
 // The empty prefix would gain nothing: all of the history is its own.
 void WatchService::NotePrefix(std::string_view prefix) {
   if (prefix.empty() || context_.env().format_level() < kFormatLevel3) return;
-  if (prefixes_.size() >= kv_->quotas().prefixes.own) return;
+  if (prefixes_.size() >= kv_.quotas().prefixes.own) return;
   prefixes_.emplace(prefix.substr(0, store::kMaxWatchedPrefixBytes));
-  prefix_due_ |= kv_->watched_prefixes().NeedsWatch(prefix, writes_.clock().Time());
+  prefix_due_ |= kv_.watched_prefixes().NeedsWatch(prefix, writes_.clock().Time());
 }
 
 // The command also extends the lease on watch time.
@@ -102,7 +101,7 @@ void WatchService::RenewHistory() {
   if (IsWatched() && !prefix_due && !writes_.watch_clock().TakeEarlyRenewal()) return;
   // Each command rewrites the whole list of prefixes, so a long list changes in fewer steps.
   constexpr Duration kLongListPause = 1s;
-  if (kv_->watched_prefixes().size() > store::kMaxWatchedPrefixes) {
+  if (kv_.watched_prefixes().size() > store::kMaxWatchedPrefixes) {
     next_prefixes_at_ = context_.Now() + kLongListPause;
   }
   renewing_ = true;

@@ -18,8 +18,7 @@ namespace decree::node {
 
 class WatchService {
  public:
-  // `kv` is null in the placement group, which cannot be watched.
-  WatchService(const ReplicaContext& context, HostLoop& loop, const store::KvMachine* kv,
+  WatchService(const ReplicaContext& context, HostLoop& loop, const store::KvMachine& kv,
                const LeadershipTracker& leadership, WritePipeline& writes, ReadQueue& reads)
       : context_(context),
         loop_(loop),
@@ -30,6 +29,7 @@ class WatchService {
   WatchService(const WatchService&) = delete;
   WatchService& operator=(const WatchService&) = delete;
 
+  const ReplicaContext& context() const { return context_; }
   void Watch(WatchRequest&& request, RpcReply&& reply);
   // Answers the polls of that subscription without waiting for an event.
   void Flush(std::uint64_t subscription);
@@ -52,7 +52,7 @@ class WatchService {
 
   const ReplicaContext& context_;
   HostLoop& loop_;
-  const store::KvMachine* const kv_;
+  const store::KvMachine& kv_;
   const LeadershipTracker& leadership_;
   WritePipeline& writes_;
   ReadQueue& reads_;

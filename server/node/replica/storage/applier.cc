@@ -7,10 +7,6 @@
 #include "kv/api/payload.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
-#include "kv/engine/failed_read.h"
-#include "kv/state/earliest_expiry.h"
-#include "kv/state/kv_reads.h"
-#include "kv/state/kv_rows.h"
 
 namespace decree::node {
 namespace {
@@ -50,7 +46,7 @@ void Applier::OnChosen(std::vector<consensus::ChosenDecree>&& chosen) {
     unapplied_.push_back({std::move(decree), ends_run});
   }
   const bool leads = replica_.role() == consensus::Role::kLeader;
-  if (!kv_ || (leads && !only_commands)) return ApplyWaiting();
+  if (context_.key().shard == kPlacementShard || (leads && !only_commands)) return ApplyWaiting();
   ApplyReady();
 }
 
@@ -103,55 +99,13 @@ void Applier::Prefetch() {
   const std::size_t window = std::min(unapplied_.size(), kPrefetchSlots);
   while (prefetched_ < window && pending_reads_ < kMaxPrefetchReads) {
     Waiting& waiting = unapplied_[prefetched_++];
-    if (waiting.chosen.slot > blocking_through_) StartReads(waiting);
+    if (waiting.chosen.slot <= blocking_through_) continue;
+    waiting.pending_reads = service_.Prefetch(waiting.chosen);
+    pending_reads_ += waiting.pending_reads;
   }
 }
 
-void Applier::StartReads(Waiting& waiting) {
-  const Slot slot = waiting.chosen.slot;
-  const store::ColdRows cold = kv_->Prefetch(waiting.chosen);
-  waiting.pending_reads = cold.keys.size() + cold.ranges.size();
-  pending_reads_ += waiting.pending_reads;
-  for (const std::string& key : cold.keys) {
-    SOMETIMES(head_prefetched_in_background);
-    engine_.GetInBackground(store::DataKey(key),
-                            context_.AfterRead([this, slot, key](const store::StoredRow& row) {
-                              kv_->OnPrefetched(slot, key, row);
-                              OnRead(slot);
-                            }));
-  }
-  for (const store::RowRange& range : cold.ranges) {
-    auto loaded = context_.AfterRead([this, slot] { OnRead(slot); });
-    engine_.ReadInBackground([range, loaded](const store::RowView& view) mutable {
-      store::LoadRange(view, range, store::ReadMode::kBlocking);  // Apply reports what fails
-      loaded();
-    });
-  }
-  for (const store::RangeRead& read : cold.checks) StartRangeRead(read, waiting);
-}
-
-// After a failure Apply reads the range itself, and reports the error if it persists.
-void Applier::StartRangeRead(const store::RangeRead& read, Waiting& waiting) {
-  using Rows = Result<store::RangeRows>;
-  const ShardRange own = kv_->HasForeignRows() ? kv_->facts().split.range : ShardRange();
-  Rows at_once;
-  tombstones_.ScanNow(own, [&](const store::RowView& view) {
-    at_once = store::ReadRange(view, read, store::ReadMode::kNonBlocking);
-  });
-  if (at_once) return kv_->OnPrefetched(read, *std::move(at_once));
-  SOMETIMES(range_prefetched_in_background);
-  ++waiting.pending_reads;
-  ++pending_reads_;
-  auto done = context_.AfterRead([this, read](Rows rows) {
-    if (rows) kv_->OnPrefetched(read, *std::move(rows));
-    OnRead(read.slot);
-  });
-  tombstones_.ScanInBackground(own, read.op.key, [read, done](const store::RowView& view) mutable {
-    done(store::ReadRange(view, read, store::ReadMode::kBlocking));
-  });
-}
-
-void Applier::OnRead(Slot slot) {
+void Applier::OnPrefetched(Slot slot) {
   DECREE_CHECK(pending_reads_ > 0);
   --pending_reads_;
   if (!unapplied_.empty() && slot >= unapplied_.front().chosen.slot) {
@@ -193,7 +147,7 @@ void Applier::ApplyRun(const std::vector<consensus::ChosenDecree>& run) {
   const Result<std::vector<store::AppliedSlot>> results = machine_.Apply(run);
   if (!results) return loop_.Fail(results.error());
   DECREE_CHECK(results->size() == run.size() && machine_.facts().applied == run.back().slot);
-  if (kv_) SearchExpiry();
+  service_.OnRowsChanged();
   const AppliedRun applied{run, *results, machine_, engine_};
   if (HostWatch* watch = context_.config().watch) watch->Applied(context_.key(), applied);
   const Instant ended = context_.Now();
@@ -201,22 +155,6 @@ void Applier::ApplyRun(const std::vector<consensus::ChosenDecree>& run) {
   listener_.OnRunApplied(applied, started, ended);
   replica_.Applied(context_.Now(), run.back().slot);
   listener_.OnAppliedSlotAdvanced();
-}
-
-// No slot waits for this. Until it ends, the leader may propose empty batches in vain.
-void Applier::SearchExpiry() {
-  const std::optional<WallMs> from = kv_->BeginExpirySearch();
-  if (!from) return;
-  SOMETIMES(expiry_searched_in_background);
-  auto done = context_.OnWorker([this](const Result<WallMs>& found) {
-    if (!found && !store::WouldBlock(found)) return loop_.Fail(store::AsFailedRead(found.error()));
-    kv_->EndExpirySearch(found);
-    loop_.WakeAt(context_.Now());  // to schedule the expiry anew
-  });
-  engine_.ReadInBackground(
-      [from = *from, hidden = kv_->facts().hidden(), done](const store::RowView& view) mutable {
-        done(store::FindExpiry(view, from, store::ReadMode::kBlocking, hidden));
-      });
 }
 
 void Applier::Close() {

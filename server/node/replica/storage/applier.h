@@ -1,8 +1,8 @@
 // Applies chosen decrees to the state machine in slot order, as soon as they can be.
 //
-// Applying a write needs the old row's metadata, which the leader usually sends along. Whatever a
-// slot still needs from disk, the read threads fetch, and only this shard's apply waits. A backlog
-// is applied one row batch at a time, with the worker's other tasks in between.
+// A slot first waits for the reads that the service starts for it, so that only this shard waits
+// for the disk. A backlog is applied one row batch at a time, with the worker's other tasks in
+// between. The placement group always applies at once.
 #pragma once
 
 #include <cstddef>
@@ -13,7 +13,7 @@
 #include "kv/state/state_machine.h"
 #include "server/node/common/host_watch.h"
 #include "server/node/replica/context/replica_context.h"
-#include "server/node/replica/context/tombstone_tracker.h"
+#include "server/node/replica/replica_service.h"
 
 namespace decree::node {
 
@@ -31,16 +31,15 @@ class Applier {
   };
 
   Applier(const ReplicaContext& context, HostLoop& loop, Listener& listener,
-          consensus::Replica& replica, store::Engine& engine, store::StateMachine& machine,
-          TombstoneTracker& tombstones)
+          ReplicaService& service, consensus::Replica& replica, store::Engine& engine,
+          store::StateMachine& machine)
       : context_(context),
         loop_(loop),
         listener_(listener),
+        service_(service),
         replica_(replica),
         engine_(engine),
         machine_(machine),
-        kv_(dynamic_cast<store::KvMachine*>(&machine)),
-        tombstones_(tombstones),
         no_yield_through_(replica.chosen()) {}
 
   // These four close the host if the state machine fails.
@@ -52,6 +51,7 @@ class Applier {
   // Applies all waiting slots, and blocks on the disk if it has to.
   void ApplyWaiting();
 
+  void OnPrefetched(Slot slot);  // one of the service's reads for it has ended
   std::size_t unapplied_bytes() const { return unapplied_bytes_; }
   void Close();
 
@@ -63,23 +63,18 @@ class Applier {
   };
 
   void Prefetch();
-  void StartReads(Waiting& waiting);
-  void StartRangeRead(const store::RangeRead& read, Waiting& waiting);
-  void OnRead(Slot slot);
   bool IsReady(std::size_t index) const;
   std::vector<consensus::ChosenDecree> TakeRun();
   void ApplyRun(const std::vector<consensus::ChosenDecree>& run);
   void Yield();
-  void SearchExpiry();
 
   const ReplicaContext& context_;
   HostLoop& loop_;
   Listener& listener_;
+  ReplicaService& service_;
   consensus::Replica& replica_;
   store::Engine& engine_;
   store::StateMachine& machine_;
-  store::KvMachine* const kv_;  // null in the placement group, which always applies at once
-  TombstoneTracker& tombstones_;
   // At first the recovered slots, so that stale reads do not go back after a restart.
   Slot no_yield_through_;
 

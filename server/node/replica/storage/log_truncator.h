@@ -11,7 +11,7 @@
 #include "server/node/replica/context/replica_context.h"
 #include "server/node/replica/storage/applier.h"
 #include "server/node/replica/storage/log_archive.h"
-#include "server/node/snapshot/snapshot_sender.h"
+#include "server/node/snapshot/transfer_sender.h"
 
 namespace decree::node {
 
@@ -20,7 +20,7 @@ class LogTruncator {
   // `machine` has just been opened, so everything that it has applied is durable.
   LogTruncator(const ReplicaContext& context, HostLoop& loop, consensus::Replica& replica,
                store::Disk& disk, store::Engine& engine, const store::StateMachine& machine,
-               const Applier& applier, SnapshotSender& sender)
+               const Applier& applier, TransferSender& sender)
       : context_(context),
         loop_(loop),
         replica_(replica),
@@ -73,7 +73,7 @@ class LogTruncator {
   store::Engine& engine_;
   const store::StateMachine& machine_;
   const Applier& applier_;
-  SnapshotSender& sender_;
+  TransferSender& sender_;
 
   LogArchive archive_;
   Timer archive_timer_;

@@ -21,14 +21,14 @@ constexpr Instant kOverdue{};  // the recount's deadline once it no longer waits
 // The two steps overlap, so that a compaction stops copying the rows that a further split gave
 // away.
 void SplitCompactor::Advance() {
-  if (kv_ == nullptr || context_.closed()) return;
-  if (!kv_->HasForeignRows() || !kv_->facts().hides_foreign_rows()) return;
-  const ShardRange& range = kv_->facts().split.range;
+  if (context_.closed()) return;
+  if (!kv_.HasForeignRows() || !kv_.facts().hides_foreign_rows()) return;
+  const ShardRange& range = kv_.facts().split.range;
   if (filter_depth_ < range.depth && !std::exchange(narrowing_, true)) {
     const std::weak_ptr<const void> earlier_views = std::exchange(pin_, std::make_shared<char>());
     NarrowFilter(range, earlier_views);
   }
-  if (kv_->compacted_depth() < filter_depth_ && !std::exchange(compacting_, true)) {
+  if (kv_.compacted_depth() < filter_depth_ && !std::exchange(compacting_, true)) {
     CompactAfterMoves(context_.Now(), context_.Now());
   }
 }
@@ -66,7 +66,7 @@ void SplitCompactor::CompactAfterMoves(Instant due, Instant moved) {
   constexpr Duration kGracePerByte = 30ns;
   constexpr std::uint64_t kMaxGraceBytes = 100'000'000;
   constexpr int kMaxGraces = 60;  // a move may be paused for ever
-  const Duration grace = kGracePerByte * std::min(kv_->facts().data_bytes, kMaxGraceBytes);
+  const Duration grace = kGracePerByte * std::min(kv_.facts().data_bytes, kMaxGraceBytes);
   const Instant now = context_.Now();
   if (replica_.config().open_move) moved = now;
   if (now >= std::min(moved + grace, due + kMaxGraces * grace)) return Compact();
@@ -86,7 +86,7 @@ void SplitCompactor::OnCompacted(Depth depth, const Status& status) {
   if (store::WouldBlock(status) && depth < filter_depth_) {
     return CompactAfterMoves(context_.Now(), context_.Now());
   }
-  const Status noted = status ? kv_->SetCompactedDepth(depth) : status;
+  const Status noted = status ? kv_.SetCompactedDepth(depth) : status;
   if (!noted) return RetryOrFail(noted.error(), [this] { Compact(); });
   SOMETIMES(foreign_rows_compacted);
   compacting_ = false;

@@ -13,9 +13,8 @@ namespace decree::node {
 
 class SplitCompactor {
  public:
-  // `kv` is null in the placement group.
   SplitCompactor(const ReplicaContext& context, HostLoop& loop, const consensus::Replica& replica,
-                 store::Engine& engine, store::KvMachine* kv)
+                 store::Engine& engine, store::KvMachine& kv)
       : context_(context), loop_(loop), replica_(replica), engine_(engine), kv_(kv) {}
 
   // Call after the replica has opened and whenever it has applied slots.
@@ -24,7 +23,7 @@ class SplitCompactor {
   // that belongs to the shard now. It may be released on any thread.
   std::shared_ptr<const void> PinRows() const { return pin_; }
   // Foreign rows are left, and their removal was never put off. The host ticks when this ends.
-  bool is_progressing() const { return kv_->HasForeignRows() && retry_pause_ == Duration::zero(); }
+  bool is_progressing() const { return kv_.HasForeignRows() && retry_pause_ == Duration::zero(); }
 
  private:
   void NarrowFilter(const ShardRange& range, const std::weak_ptr<const void>& earlier_views);
@@ -38,7 +37,7 @@ class SplitCompactor {
   HostLoop& loop_;
   const consensus::Replica& replica_;
   store::Engine& engine_;
-  store::KvMachine* const kv_;
+  store::KvMachine& kv_;
 
   std::shared_ptr<const void> pin_ = std::make_shared<char>();
   Depth filter_depth_ = 0;

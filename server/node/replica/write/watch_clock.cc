@@ -22,7 +22,7 @@ void WatchClock::WantLease() {
 }
 
 bool WatchClock::AwaitsLease() const {
-  return WantsLease() && kv_->history().lease->holder != stamp_.leader;
+  return WantsLease() && kv_.history().lease->holder != stamp_.leader;
 }
 
 void WatchClock::AdvanceTo(WallMs time_ms) {
@@ -33,7 +33,7 @@ void WatchClock::AdvanceTo(WallMs time_ms) {
 // Each change of leader elsewhere may cost one. A shard whose time stays far behind that of the
 // others would need one for every request, so only a burst is allowed.
 bool WatchClock::TakeEarlyRenewal() {
-  if (!WantsLease() || stamp_.floor_ms <= kv_->history().lease->horizon_ms) return false;
+  if (!WantsLease() || stamp_.floor_ms <= kv_.history().lease->horizon_ms) return false;
   const WallMs now = clock_.Time();
   if (now < next_early_renewal_ms_) return false;
   const WallMs period = context_.config().history.renew_ms;
@@ -44,14 +44,14 @@ bool WatchClock::TakeEarlyRenewal() {
 
 // A batch that is proposed already has its stamp, so the time stays until that is applied.
 WallMs WatchClock::Close() {
-  const bool idle = (replica_.inflight() == 0 && kv_->facts().applied == replica_.chosen()) ||
+  const bool idle = (replica_.inflight() == 0 && kv_.facts().applied == replica_.chosen()) ||
                     DECREE_BUG(TIME_CLOSED_OVER_OPEN_BATCH);
   if (idle && replica_.ReadyLeader() && WantsLease() && !AwaitsLease()) {
     const WallMs wanted = std::max(stamp_.floor_ms, clock_.Time());
-    closed_ms_ = std::max(closed_ms_, std::min(wanted, kv_->history().lease->horizon_ms));
+    closed_ms_ = std::max(closed_ms_, std::min(wanted, kv_.history().lease->horizon_ms));
     stamp_.floor_ms = std::max(stamp_.floor_ms, closed_ms_);
   }
-  return std::max({closed_ms_, kv_->facts().time_ms, kv_->history().lease->floor_ms});
+  return std::max({closed_ms_, kv_.facts().time_ms, kv_.history().lease->floor_ms});
 }
 
 // Clients of earlier releases never advance the time. While the floor is ahead of the clock, it
@@ -61,7 +61,7 @@ WatchStamp WatchClock::Stamp(WallMs time_ms) {
   if (!WantsLease()) return {};
   if (time_ms >= next_step_ms_) {
     next_step_ms_ = time_ms + kFloorStepEveryMs;
-    stamp_.floor_ms = std::max(stamp_.floor_ms, kv_->history().lease->latest_ms + 1);
+    stamp_.floor_ms = std::max(stamp_.floor_ms, kv_.history().lease->latest_ms + 1);
   }
   return stamp_;
 }

@@ -17,9 +17,8 @@ namespace decree::node {
 
 class WatchClock {
  public:
-  // `kv` is null in the placement group, which may only call Stamp.
   WatchClock(const ReplicaContext& context, const consensus::Replica& replica,
-             const store::KvMachine* kv, LeaderClock& clock)
+             const store::KvMachine& kv, LeaderClock& clock)
       : context_(context), replica_(replica), kv_(kv), clock_(clock) {}
 
   // From format level 5 on, this leader's further batches take the lease.
@@ -42,7 +41,7 @@ class WatchClock {
 
   const ReplicaContext& context_;
   const consensus::Replica& replica_;
-  const store::KvMachine* const kv_;
+  const store::KvMachine& kv_;
   LeaderClock& clock_;
   consensus::Ballot ballot_;  // that `stamp_.leader` stands for
   WatchStamp stamp_;

@@ -1,6 +1,6 @@
 // What clients may do with a shard's files: read them for a backup, and nothing that others pay
 // for.
-#include "server/node/worker/snapshot_server.h"
+#include "server/node/worker/backup_server.h"
 
 #include <gtest/gtest.h>
 
@@ -33,29 +33,30 @@ class LentFilesTest : public testing::Test {
   }
   RpcResponse Lend(HostNode& node, Slot at_least = {}) {
     return Await([&](RpcReply reply) {
-      lent_.Lend(*node.host, BackupOpen{at_least}, node, std::move(reply));
+      Server(node).Open(*node.host, node.shard->pinner(), BackupOpen{at_least}, std::move(reply));
     });
   }
   RpcResponse Read(HostNode& node, std::uint64_t id, const std::string& file, std::uint64_t from) {
     return Await([&](RpcReply reply) {
-      lent_.ReadLent(BackupRead{id, file, from}, node, std::move(reply));
+      Server(node).Read(BackupRead{id, file, from}, std::move(reply));
     });
   }
+  BackupServer& Server(HostNode& node) { return servers_.try_emplace(&node, node).first->second; }
   HostNode& Source() { return cluster_.NodeOf(*cluster_.AwaitLeader()); }
 
   HostCluster cluster_{3};
-  SnapshotServer lent_;  // of whichever node a test asks
+  std::map<const HostNode*, BackupServer> servers_;
 };
 
 TEST_F(LentFilesTest, TheLeaderTellsHowFarACopyHasToReach) {
   Put(1);
   const Slot acknowledged = Source().host->facts().applied;
   const RpcResponse answer =
-      Await([&](RpcReply reply) { Source().host->ReadSlot(std::move(reply)); });
+      Await([&](RpcReply reply) { Source().shard->ReadSlot(std::move(reply)); });
   ASSERT_EQ(answer.code, Errc::kOk);
   EXPECT_GE(Decode<BackupSlot>(answer.body)->slot, acknowledged);
   const RpcResponse follower =
-      Await([&](RpcReply reply) { cluster_.Follower().host->ReadSlot(std::move(reply)); });
+      Await([&](RpcReply reply) { cluster_.Follower().shard->ReadSlot(std::move(reply)); });
   EXPECT_EQ(follower.code, Errc::kNotLeader);
 }
 
@@ -81,7 +82,8 @@ TEST_F(LentFilesTest, WhatAFollowerHasYetToApplyIsNoReasonToRefuse) {
     const Slot known = follower.host->replica().chosen();
     const SnapshotOpen open{follower.host->key(), ReplicaId{9}, true, {}, false, known};
     const RpcResponse answer = backup ? Lend(follower, known) : Await([&](RpcReply reply) {
-      lent_.Open(*follower.host, open, follower, std::move(reply));
+      follower.Handle(MakeCall<Method::kSnapshotOpen>(HostCluster::kShard, 1000, open),
+                      std::move(reply));
     });
     EXPECT_EQ(answer.code, Errc::kOk) << answer.detail;
   }
@@ -118,10 +120,10 @@ TEST_F(LentFilesTest, OnlyAFewAreLentAtATime) {
   int lent = 1;
   while (lent < 100 && Lend(source).code == Errc::kOk) ++lent;
   EXPECT_EQ(lent, 8);
-  lent_.Close(first);
+  Server(source).checkpoints().Close(first);
   EXPECT_EQ(Lend(source).code, Errc::kOk);
   cluster_.executor().RunFor(100s);
-  EXPECT_EQ(lent_.open(), 0u) << "whoever asked for them has died";
+  EXPECT_EQ(Server(source).checkpoints().open().size(), 0u) << "whoever asked for them has died";
 }
 
 TEST_F(LentFilesTest, FilesThatAreKeptAliveStayWithoutUsingTheTransferRate) {
@@ -143,7 +145,7 @@ TEST_F(LentFilesTest, NoLogIsKeptForABackup) {
   const Slot frozen = source.host->facts().applied;
   ASSERT_EQ(Lend(source).code, Errc::kOk);
   Put(1500);
-  EXPECT_EQ(lent_.open(), 1u);
+  EXPECT_EQ(Server(source).checkpoints().open().size(), 1u);
   EXPECT_GT(source.host->replica().trimmed(), frozen);
 }
 

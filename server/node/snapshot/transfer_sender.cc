@@ -1,4 +1,4 @@
-#include "server/node/snapshot/snapshot_sender.h"
+#include "server/node/snapshot/transfer_sender.h"
 
 #include <string>
 #include <utility>
@@ -27,15 +27,15 @@ class NoFiles : public store::SnapshotSource {
 constexpr int kIsolatedElections = 6;
 constexpr std::uint64_t kCaughtUpSlots = 16;  // more than a leader has in flight
 
-Error SnapshotSourceClosing() { return Error(Errc::kUnavailable, "the replica is closing"); }
+Error TransferSourceClosing() { return Error(Errc::kUnavailable, "the replica is closing"); }
 
 }  // namespace
 
 // The log is pinned first: the checkpoint will hold at least what is applied now.
-void SnapshotSender::Open(ReplicaId reader, Done done, std::shared_ptr<store::RowCut> cut) {
-  if (context_.closed()) return done(SnapshotSourceClosing());
+void TransferSender::Open(ReplicaId reader, Done done, std::shared_ptr<store::RowCut> cut) {
+  if (context_.closed()) return done(TransferSourceClosing());
   const bool voter = replica_.config().IsVoter(reader);
-  const std::uint64_t pin = reader ? pins_.Begin(reader, machine_.facts().applied, voter) : 0;
+  const std::uint64_t pin = reader ? pins_.Begin(reader, context_.facts().applied, voter) : 0;
   const std::uint64_t id = ++last_opening_;
   opening_[id] = std::move(done);
   auto frozen = context_.OnWorker([this, id, reader, pin](Result<Files> files) {
@@ -49,7 +49,7 @@ void SnapshotSender::Open(ReplicaId reader, Done done, std::shared_ptr<store::Ro
   });
 }
 
-void SnapshotSender::OnCheckpoint(std::uint64_t id, ReplicaId reader, std::uint64_t pin,
+void TransferSender::OnCheckpoint(std::uint64_t id, ReplicaId reader, std::uint64_t pin,
                                   Result<Files> files) {
   const auto opening = opening_.extract(id);
   DECREE_CHECK(!opening.empty());  // only Close answers early, and then this does not run
@@ -66,7 +66,7 @@ void SnapshotSender::OnCheckpoint(std::uint64_t id, ReplicaId reader, std::uint6
   opening.mapped()(std::move(files));
 }
 
-std::optional<FitSource> SnapshotSender::FindSource(ReplicaId reader, ReplicaId avoid) const {
+std::optional<FitSource> TransferSender::FindSource(ReplicaId reader, ReplicaId avoid) const {
   if (context_.closed() || !replica_.ReadyLeader()) return std::nullopt;
   const consensus::Config& config = replica_.config();
   const consensus::Member* lagging = config.Find(reader);
@@ -78,7 +78,7 @@ std::optional<FitSource> SnapshotSender::FindSource(ReplicaId reader, ReplicaId 
     const std::optional<Slot> durable = replica_.DurableChosenOf(member.id);
     const std::optional<Instant> heard = replica_.HeardAt(member.id);
     if (!durable || !heard || *heard < oldest || *durable < replica_.trimmed()) continue;
-    if (durable->value + context_.config().catch_up_gap < machine_.facts().applied.value) continue;
+    if (durable->value + context_.config().catch_up_gap < context_.facts().applied.value) continue;
     const bool nearer = member.node == lagging->node;
     if (!best || nearer || *durable > best->slot) best = FitSource{member, *durable};
     if (nearer) break;
@@ -86,19 +86,19 @@ std::optional<FitSource> SnapshotSender::FindSource(ReplicaId reader, ReplicaId 
   return best;
 }
 
-SnapshotSender::Files SnapshotSender::PinLog(ReplicaId reader, Slot slot) {
+TransferSender::Files TransferSender::PinLog(ReplicaId reader, Slot slot) {
   Files pin = std::make_shared<NoFiles>();
   pins_.Frozen(pins_.Begin(reader, slot, replica_.config().IsVoter(reader)), pin);
   return pin;
 }
 
 // A leader goes by the reader's reports instead, which remain true if the reader crashes.
-void SnapshotSender::OnLearn(ReplicaId reader, Slot from) {
+void TransferSender::OnLearn(ReplicaId reader, Slot from) {
   if (replica_.role() != consensus::Role::kLeader) pins_.Advance(reader, from.Prev());
 }
 
 // A learner keeps its pin after it has caught up, because it may fall behind again before its Seal.
-std::optional<Slot> SnapshotSender::LowestPin(Slot first, Slot flushed) {
+std::optional<Slot> TransferSender::LowestPin(Slot first, Slot flushed) {
   const consensus::Config& config = replica_.config();
   for (const auto* members : {&config.voters, &config.learners}) {
     for (const consensus::Member& member : *members) {
@@ -113,15 +113,15 @@ std::optional<Slot> SnapshotSender::LowestPin(Slot first, Slot flushed) {
     // A learner that became a voter without asking here has caught up from another member.
     if (!pin.installed) return !pin.for_voter;
     // The next flush would drop what a voter lacks, even if all of that is in memory now.
-    return pin.slot >= flushed && pin.slot.value + kCaughtUpSlots >= machine_.facts().applied.value;
+    return pin.slot >= flushed && pin.slot.value + kCaughtUpSlots >= context_.facts().applied.value;
   });
 }
 
-void SnapshotSender::Close() {
+void TransferSender::Close() {
   DECREE_CHECK(context_.closed());
   if (!opening_.empty()) SOMETIMES(snapshot_refused_while_closing);
   const auto refused = std::exchange(opening_, {});
-  for (const auto& [id, done] : refused) done(SnapshotSourceClosing());
+  for (const auto& [id, done] : refused) done(TransferSourceClosing());
   pins_.Clear();
 }
 

@@ -1,4 +1,4 @@
-#include "server/node/snapshot/snapshot_receiver.h"
+#include "server/node/snapshot/transfer_receiver.h"
 
 #include <algorithm>
 #include <optional>
@@ -16,10 +16,10 @@ namespace {
 
 constexpr Duration kFetchRetry = 200ms;
 constexpr Duration kPartialLife = 60s;
-constexpr int kMaxReferralFailures = 2;  // then the referring member must serve the snapshot
+constexpr int kMaxReferralFailures = 2;  // then the referring member must serve the transfer
 constexpr int kMaxDoublings = 16;
 
-// What a planted bug takes out of a snapshot: deletes of the rows of its session table.
+// What a planted bug takes out of a transfer: deletes of the rows of its session table.
 store::RowBatch SessionRows(const store::Engine& engine) {
   store::RowBatch deletes;
   const std::unique_ptr<store::RowView> view = engine.View();
@@ -33,7 +33,7 @@ store::RowBatch SessionRows(const store::Engine& engine) {
 
 }  // namespace
 
-SnapshotReceiver::SnapshotReceiver(const ReplicaContext& context, Listener& listener,
+TransferReceiver::TransferReceiver(const ReplicaContext& context, Listener& listener,
                                    const consensus::Replica& replica, store::Disk& disk)
     : context_(context),
       listener_(listener),
@@ -41,7 +41,7 @@ SnapshotReceiver::SnapshotReceiver(const ReplicaContext& context, Listener& list
       disk_(disk),
       reservation_(std::make_shared<SpacePromise>(context.env().space_ledger(disk))) {}
 
-void SnapshotReceiver::OnNeeded(const consensus::SnapshotNeed& need, std::uint64_t own_bytes) {
+void TransferReceiver::OnNeeded(const consensus::SnapshotNeed& need, std::uint64_t own_bytes) {
   if (std::exchange(needed_after_, replica_.chosen()) != replica_.chosen()) failing_since_ = kNever;
   shard_bytes_ = std::max({shard_bytes_, own_bytes, reservation_->bytes()});
   ExpireHold();
@@ -60,7 +60,7 @@ void SnapshotReceiver::OnNeeded(const consensus::SnapshotNeed& need, std::uint64
   fetch_->SetPace(pace_);
 }
 
-void SnapshotReceiver::SetPace(FetchPace pace) {
+void TransferReceiver::SetPace(FetchPace pace) {
   hold_ends_ = context_.Now() + context_.config().fetch_hold;
   if (pace_ == pace) return;
   pace_ = pace;
@@ -68,7 +68,7 @@ void SnapshotReceiver::SetPace(FetchPace pace) {
 }
 
 // A target is not told when its move ends, and a voter must always keep up.
-void SnapshotReceiver::ExpireHold() {
+void TransferReceiver::ExpireHold() {
   if (!pace_.paused()) return;
   if (context_.Now() < hold_ends_ && !replica_.config().IsVoter(context_.key().replica)) return;
   SOMETIMES(snapshot_hold_ended_by_itself);
@@ -79,7 +79,7 @@ void SnapshotReceiver::ExpireHold() {
 // calls to time out would take much longer. For the same reason a voter, without which the shard
 // may have no quorum, repeats an unanswered open. It waits twice as long each time, as the source
 // may just be slow.
-bool SnapshotReceiver::FetchIsStuck(const consensus::SnapshotNeed& need) const {
+bool TransferReceiver::FetchIsStuck(const consensus::SnapshotNeed& need) const {
   const Duration timeout = 3 * context_.config().consensus.election_max;
   const std::optional<Instant> asked = fetch_->asked_at();
   if (!asked || context_.Now() - *asked <= timeout) return false;
@@ -89,9 +89,9 @@ bool SnapshotReceiver::FetchIsStuck(const consensus::SnapshotNeed& need) const {
 }
 
 // The received files and their reservation are kept for the next fetch; a timer frees them if none
-// follows. A source whose snapshot is `gone`, after a restart, still has its tables and may be used
-// again.
-void SnapshotReceiver::DropFetch(bool gone) {
+// follows. A source whose checkpoint is `gone`, after a restart, still has its tables and may be
+// used again.
+void TransferReceiver::DropFetch(bool gone) {
   DECREE_CHECK(fetch_ && !partial_.staging);
   if (!gone) avoid_ = fetch_->source();
   if (fetch_->source() != fetch_->asked_first()) ++referral_failures_;
@@ -104,13 +104,13 @@ void SnapshotReceiver::DropFetch(bool gone) {
   context_.env().executor().RunAt(context_.Now() + kPartialLife, std::move(discard));
 }
 
-void SnapshotReceiver::DiscardPartial() {
+void TransferReceiver::DiscardPartial() {
   DECREE_CHECK(!fetch_);  // it would still need the reservation
   partial_ = {};
   reservation_->Release();
 }
 
-void SnapshotReceiver::OnFetched(Result<std::unique_ptr<store::Staging>> staged) {
+void TransferReceiver::OnFetched(Result<std::unique_ptr<store::Staging>> staged) {
   DECREE_CHECK(fetch_ != nullptr);  // a dropped fetch never reports
   const Slot at_least = fetch_->at_least();
   if (staged) {
@@ -128,11 +128,11 @@ void SnapshotReceiver::OnFetched(Result<std::unique_ptr<store::Staging>> staged)
     return NoteProblem(staged.error());
   }
   problem_ = Errc::kOk;
-  listener_.OnSnapshotReceived(at_least, std::move(*staged));
+  listener_.OnTransferReceived(at_least, std::move(*staged));
 }
 
 // Each kind of failure is logged once, because the replica retries five times a second.
-void SnapshotReceiver::NoteProblem(const Error& error) {
+void TransferReceiver::NoteProblem(const Error& error) {
   if (problem_ != error && context_.config().log) {
     context_.config().log(LogLevel::kWarn, "replica " + ToString(context_.key()) +
                                                " failed to fetch a snapshot and will retry: " +
@@ -144,15 +144,15 @@ void SnapshotReceiver::NoteProblem(const Error& error) {
 }
 
 // Other errors than a lack of space usually lie with the source or the network, and pass.
-Errc SnapshotReceiver::LastingFailure() const {
+Errc TransferReceiver::LastingFailure() const {
   // Damage shows only at the end of a copy. Any other failure is over once bytes arrive.
   const bool recovers = fetch_ && fetch_->bytes_done() > 0 && problem_ != Errc::kCorruption;
-  if (!NeedsSnapshot() || failing_since_ == kNever || recovers) return Errc::kOk;
+  if (!NeedsTransfer() || failing_since_ == kNever || recovers) return Errc::kOk;
   const Duration tolerated = problem_ == Errc::kNoSpace ? 3s : 30s;
   return failed_at_ - failing_since_ >= tolerated ? problem_.code() : Errc::kOk;
 }
 
-void SnapshotReceiver::Close() {
+void TransferReceiver::Close() {
   DECREE_CHECK(context_.closed());
   fetch_.reset();
   DiscardPartial();
@@ -160,7 +160,7 @@ void SnapshotReceiver::Close() {
 
 // The old rows' unflushed writes are gone, so any failure here counts as a disk failure (P8).
 // Trimming the log at once records that the new rows must exist from now on (P9).
-Result<std::unique_ptr<store::Engine>> SnapshotReceiver::Install(store::Disk& disk, ReplicaKey key,
+Result<std::unique_ptr<store::Engine>> TransferReceiver::Install(store::Disk& disk, ReplicaKey key,
                                                                  store::Staging& received) {
   SOMETIMES(snapshot_installed);
   auto rows = received.Commit();

@@ -1,0 +1,266 @@
+#include "server/node/worker/replica_table.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "kv/base/check.h"
+#include "kv/engine/failed_read.h"
+
+namespace decree::node {
+namespace {
+
+// Per disk: one replica is read while the worker replays another. More would only delay the jobs of
+// those that are already open, which share the disk's threads.
+constexpr std::size_t kConcurrentLoads = 2;
+constexpr Duration kReaderPollInterval = 2ms;
+constexpr Duration kViewPollInterval = 50ms;  // a view may last for hours
+
+bool MayBeDamage(const Error& error) {
+  return error == Errc::kCorruption || error == store::kFailedRead;
+}
+
+// With the code that a read would have reported.
+Error AsDamage(const Error& error) {
+  return error == store::kFailedRead ? Error(Errc::kIo, error.detail()) : error;
+}
+
+}  // namespace
+
+ReplicaTable::ReplicaTable(WorkerEnv& env, WorkerListener& listener, CheckpointServer& transfers,
+                           Sender send)
+    : env_(env),
+      listener_(listener),
+      transfers_(transfers),
+      send_(std::move(send)),
+      driver_(env.executor(), *this),
+      repairs_(env, *this, listener) {}
+
+// ---- opening ----
+
+void ReplicaTable::Open(store::Disk& disk, ReplicaKey key, const consensus::Config& genesis,
+                        std::shared_ptr<SpacePromise> room,
+                        std::shared_ptr<store::Staging> received,
+                        std::function<void(Status)> done) {
+  if (entries_.contains(key)) return done({});
+  repairs_.OnOpening(key);
+  // The disk would refuse while the former rows are open, and the received ones would be lost.
+  const auto is_former = [key](const auto& closed) { return closed->host().key() == key; };
+  if (std::ranges::any_of(still_read_, is_former)) {
+    const auto again = [=, this, &disk] { Open(disk, key, genesis, room, received, done); };
+    env_.executor().RunAt(env_.executor().Now() + kReaderPollInterval, scope_.Guard(again));
+    return;
+  }
+  const Opening opening{&disk, key, genesis, std::move(room), std::move(done)};
+  if (key.shard == kPlacementShard) return Load<PlacementShard>(opening, std::move(received));
+  Load<KvShard>(opening, std::move(received));
+}
+
+template <class Shard>
+void ReplicaTable::Load(const Opening& opening, std::shared_ptr<store::Staging> received) {
+  using Stored = Result<StoredReplica<typename Shard::Machine>>;
+  auto loaded = scope_.Guard([this, opening](Stored&& stored) {
+    opening.done(OnLoaded<Shard>(opening, std::move(stored)));
+    loads_.at(opening.disk).Finish();
+  });
+  store::Disk* const disk = opening.disk;
+  // Skipped if the node is gone, and only its disks still end.
+  Task load = scope_.Guard([executor = &env_.executor(), disk, key = opening.key,
+                            genesis = opening.genesis,
+                            factory = Shard::FactoryOf(opening.key.shard, env_.config()),
+                            loaded = std::move(loaded), received = std::move(received)]() mutable {
+    auto rows = received ? TransferReceiver::Install(*disk, key, *received) : disk->OpenRows(key);
+    const bool transferred = std::exchange(received, nullptr) != nullptr;
+    auto stored =
+        std::make_shared<Stored>(LoadReplica(*disk, key, genesis, factory, std::move(rows)));
+    if (*stored) (*stored)->transferred = transferred;
+    executor->Post([loaded, stored]() mutable { loaded(std::move(*stored)); });
+  });
+  ConcurrencyLimit& loads = loads_.try_emplace(disk, kConcurrentLoads).first->second;
+  loads.Start([disk, load = std::move(load)]() mutable { disk->RunInBackground(std::move(load)); });
+}
+
+template <class Shard>
+Status ReplicaTable::OnLoaded(const Opening& opening,
+                              Result<StoredReplica<typename Shard::Machine>> stored) {
+  if (env_.closed()) return Error(Errc::kShuttingDown, "this node is stopping");
+  if (closed_disks_.contains(opening.disk)) {
+    return Error(Errc::kUnavailable, "disk " + opening.disk->path() + " is out of service");
+  }
+  const bool transferred = stored && stored->transferred;
+  if (entries_.contains(opening.key)) return OnOpened(opening, {}, transferred);
+  if (!stored) return OnOpened(opening, stored.error(), transferred);
+  const auto shard =
+      OpenShard<Shard>(env_, driver_, *opening.disk, opening.key, *std::move(stored));
+  if (!shard) return OnOpened(opening, shard.error(), transferred);
+  if (opening.room) (*shard)->host().receiver().SetReservation(opening.room);
+  entries_.emplace(opening.key, Entry(*shard));
+  (*shard)->Start();
+  return OnOpened(opening, {}, transferred);
+}
+
+Status ReplicaTable::OnOpened(const Opening& opening, const Status& opened, bool transferred) {
+  repairs_.OnOpened(opening.key, opened && transferred);
+  if (opened || !MayBeDamage(opened.error())) return opened;
+  // A node without peers has the only copy. Its start must fail if that is incomplete.
+  const bool may_stay_closed = env_.resources().has_peers || repairs_.Find(opening.key) != nullptr;
+  if (!may_stay_closed) return AsDamage(opened.error());
+  repairs_.OnDamage(*opening.disk, opening.key, AsDamage(opened.error()));
+  return {};
+}
+
+// ---- closing ----
+
+void ReplicaTable::Close(ReplicaKey key) {
+  repairs_.Cancel(key);
+  CloseHost(key);
+}
+
+bool ReplicaTable::Retire(ReplicaKey key) {
+  repairs_.Cancel(key);
+  TakeOut(key);
+  return std::ranges::any_of(still_read_, [key](const std::shared_ptr<ShardReplica>& closed) {
+    return closed->host().key() == key && closed->HasViews();
+  });
+}
+
+// Its rows are about to be replaced, or its disk is out of service.
+void ReplicaTable::CloseHost(ReplicaKey key) {
+  const auto found = entries_.find(key);
+  if (found != entries_.end()) EndViewsOf(*found->second.replica);
+  TakeOut(key);
+}
+
+void ReplicaTable::EndViewsOf(ShardReplica& replica) {
+  if (replica.HasViews()) env_.resources().read_snapshots.EndViewsOf(replica.host().rows());
+}
+
+void ReplicaTable::TakeOut(ReplicaKey key) {
+  const auto found = entries_.find(key);
+  if (found == entries_.end()) return;
+  transfers_.DropReplica(key);
+  const std::shared_ptr<ShardReplica> replica = std::move(found->second.replica);
+  entries_.erase(found);
+  replica->host().Close();
+  HostChanged(replica->host());
+  still_read_.push_back(replica);
+  DestroyUnread();
+}
+
+// The worker never waits for a reader, and a reader never has to close a database.
+void ReplicaTable::DestroyUnread() {
+  std::erase_if(still_read_, [](const std::shared_ptr<ShardReplica>& replica) {
+    DECREE_CHECK(replica->host().closed());
+    return !replica->HasDirectReaders() && !replica->HasViews();
+  });
+  if (still_read_.empty()) return;
+  const bool viewed = std::ranges::all_of(still_read_, &ShardReplica::HasViews);
+  const Instant next = env_.executor().Now() + (viewed ? kViewPollInterval : kReaderPollInterval);
+  still_read_timer_.Set(env_.executor(), next, [this] { DestroyUnread(); });
+}
+
+void ReplicaTable::CloseDisk(const store::Disk& disk) {
+  closed_disks_.insert(&disk);
+  repairs_.CancelAll(&disk);
+  for (const std::shared_ptr<ShardReplica>& retired : still_read_) {
+    if (&retired->host().disk() == &disk) EndViewsOf(*retired);
+  }
+  std::vector<ReplicaKey> gone;
+  for (const auto& [key, entry] : entries_) {
+    if (&entry.replica->host().disk() == &disk) gone.push_back(key);
+  }
+  for (const ReplicaKey& key : gone) Close(key);
+}
+
+void ReplicaTable::CloseAll() {
+  DECREE_CHECK(env_.closed());  // or an opening that is under way would add a replica
+  for (const auto& [key, entry] : entries_) entry.replica->host().Close();
+  for (const auto& [key, entry] : entries_) still_read_.push_back(entry.replica);
+  entries_.clear();
+  DestroyUnread();
+}
+
+// ---- finding ----
+
+std::shared_ptr<ShardReplica> ReplicaTable::Find(ReplicaKey key) const {
+  const auto found = entries_.find(key);
+  const bool open = found != entries_.end() && !found->second.replica->host().closed();
+  return open ? found->second.replica : nullptr;
+}
+
+std::shared_ptr<ReplicaHost> ReplicaTable::FindHost(ReplicaKey key) const {
+  std::shared_ptr<ShardReplica> replica = Find(key);
+  ReplicaHost* const host = replica ? &replica->host() : nullptr;
+  return {std::move(replica), host};
+}
+
+// The older replica is the voter.
+const ReplicaTable::Entry* ReplicaTable::FindBest(ShardId shard) const {
+  const Entry* best = nullptr;
+  for (auto it = entries_.lower_bound({shard, ReplicaId{}});
+       it != entries_.end() && it->first.shard == shard; ++it) {
+    const ReplicaContext& context = it->second.replica->context();
+    if (!context.closed() && (best == nullptr || context.is_leader())) best = &it->second;
+  }
+  return best;
+}
+
+std::shared_ptr<ShardReplica> ReplicaTable::FindShard(ShardId shard) const {
+  const Entry* entry = FindBest(shard);
+  return entry != nullptr ? entry->replica : nullptr;
+}
+
+std::shared_ptr<KvShard> ReplicaTable::FindKv(ShardId shard) const {
+  const Entry* entry = FindBest(shard);
+  if (entry == nullptr || entry->kv == nullptr) return nullptr;
+  return {entry->replica, entry->kv};
+}
+
+std::shared_ptr<PlacementShard> ReplicaTable::FindPlacement() const {
+  const Entry* entry = FindBest(kPlacementShard);
+  if (entry == nullptr) return nullptr;
+  return {entry->replica, entry->placement};
+}
+
+void ReplicaTable::ForEach(const std::function<void(ShardReplica&)>& visit) const {
+  for (const auto& [key, entry] : entries_) {
+    if (!entry.replica->host().closed()) visit(*entry.replica);
+  }
+}
+
+void ReplicaTable::ForEachHost(const std::function<void(ReplicaHost&)>& visit) const {
+  ForEach([&visit](ShardReplica& replica) { visit(replica.host()); });
+}
+
+void ReplicaTable::ForEachKv(const std::function<void(KvShard&)>& visit) const {
+  for (const auto& [key, entry] : entries_) {
+    if (entry.kv != nullptr && !entry.kv->host().closed()) visit(*entry.kv);
+  }
+}
+
+// ---- what hosts tell ----
+
+void ReplicaTable::HostChanged(ReplicaHost& host) {
+  driver_.NoteChanged(host);
+  if (host.key().shard == kPlacementShard) listener_.OnPlacementChanged();
+}
+
+void ReplicaTable::ReplaceRows(ReplicaHost& host, std::unique_ptr<store::Staging> rows) {
+  driver_.NoteChanged(host);
+  listener_.OnTransferReceived(host.disk(), host.key(), std::move(rows));
+}
+
+void ReplicaTable::HostDamaged(ReplicaHost& host, const Error& error) {
+  repairs_.OnDamage(host.disk(), host.key(), error);
+}
+
+// If it is the log that is damaged, the repair finds that and fails the disk.
+void ReplicaTable::HostFailed(ReplicaHost& host, const Error& error) {
+  driver_.NoteChanged(host);
+  if (!MayBeDamage(error)) return listener_.OnReplicaFailed(host.disk(), host.key(), error);
+  env_.executor().Post(scope_.Guard([this, key = host.key()] {
+    if (!Find(key)) CloseHost(key);
+  }));
+  HostDamaged(host, AsDamage(error));
+}
+
+}  // namespace decree::node
