@@ -52,15 +52,15 @@
       "a read counts answers to rounds that began before it")                                     \
   BUG(READ_BEFORE_BARRIER, "reads", "consensus/reads.cc",                                         \
       "a new leader reads before its own barrier is chosen")                                      \
-  BUG(REMOVED_MEMBER_SERVES_READS, "reads", "server/node/replica/read/read_queue.cc",             \
+  BUG(REMOVED_MEMBER_SERVES_READS, "reads", "server/node/read/read_queue.cc",                     \
       "a removed replica answers reads of clients with a stale map")                              \
   BUG(COUNT_KEEPS_LAST_PAGE, "reads", "kv/routing/key_scan.cc",                                   \
       "a count forgets the earlier pages")                                                        \
   BUG(REVERSE_SCAN_IGNORES_AFTER, "reads", "kv/routing/key_scan.cc",                              \
       "a reverse scan with an end starts there again on every page")                              \
-  BUG(INTERRUPTED_READ_IS_ABSENT, "reads", "server/node/replica/read/read_executor.cc",           \
+  BUG(INTERRUPTED_READ_IS_ABSENT, "reads", "server/node/read/read_executor.cc",                   \
       "a read that a move or a snapshot install interrupts finds no key (S1)")                    \
-  BUG(SCAN_SKIPS_DROPPED_ROWS, "reads", "server/node/worker/scan_merge.cc",                       \
+  BUG(SCAN_SKIPS_DROPPED_ROWS, "reads", "server/node/read/scan_merge.cc",                         \
       "a shard's page continues after the rows that the merge dropped")                           \
   BUG(LEASE_KEPT_AT_TRANSFER, "lease", "consensus/transfer.cc",                                   \
       "a leader that hands over keeps its lease")                                                 \
@@ -100,25 +100,25 @@
       "a grantor promises to others while its grant lasts")                                       \
   BUG(LEASE_FROM_ANSWER, "lease", "consensus/lease.cc",                                           \
       "a lease is counted from the answer that grants it, not from the question")                 \
-  BUG(READ_DOOR_LEFT_OPEN, "lease", "server/node/replica/read/read_publisher.cc",                 \
+  BUG(READ_DOOR_LEFT_OPEN, "lease", "server/node/read/read_publisher.cc",                         \
       "who reads past the worker goes on when the lease was given up")                            \
-  BUG(HOLDER_IGNORES_RECEIVED, "lease", "server/node/replica/read/read_publisher.cc",             \
+  BUG(HOLDER_IGNORES_RECEIVED, "lease", "server/node/read/read_publisher.cc",                     \
       "a follower reads a key that a received slot changes")                                      \
-  BUG(SCAN_IGNORES_UNAPPLIED, "lease", "server/node/local_reads/read_state.cc",                   \
+  BUG(SCAN_IGNORES_UNAPPLIED, "lease", "server/node/context/read_state.cc",                       \
       "a scan ignores the unapplied writes within its range")                                     \
-  BUG(READ_IGNORES_UNAPPLIED_TIME, "lease", "server/node/local_reads/read_state.cc",              \
+  BUG(READ_IGNORES_UNAPPLIED_TIME, "lease", "server/node/context/read_state.cc",                  \
       "a read returns a key that an unapplied slot expires")                                      \
-  BUG(READ_IGNORES_UNAPPLIED_PREPARE, "lease", "server/node/local_reads/write_set.cc",            \
+  BUG(READ_IGNORES_UNAPPLIED_PREPARE, "lease", "server/node/context/write_set.cc",                \
       "a read ignores the locks that an unapplied slot takes")                                    \
-  BUG(LEASED_READ_BEFORE_APPLY, "lease", "server/node/replica/read/read_publisher.cc",            \
+  BUG(LEASED_READ_BEFORE_APPLY, "lease", "server/node/read/read_publisher.cc",                    \
       "a leader reads under its lease before it has applied all chosen slots")                    \
-  BUG(INLINE_READ_IGNORES_LOCKS, "transaction", "server/node/local_reads/read_state.cc",          \
+  BUG(INLINE_READ_IGNORES_LOCKS, "transaction", "server/node/context/read_state.cc",              \
       "a get that is answered inline does not wait for an exclusive lock (T6)")                   \
   BUG(LOCK_VALID_FROM_ANSWER, "lease", "kv/routing/lock_lease.cc",                                \
       "a lock's validity is counted from the answer to a renewal, not from the request")          \
-  BUG(FAILED_SYNC_IGNORED, "log", "server/node/replica/replica_host.cc",                          \
+  BUG(FAILED_SYNC_IGNORED, "log", "server/node/group/replica_host.cc",                            \
       "a replica goes on after a failed fsync as if it had succeeded (P8)")                       \
-  BUG(TRIM_ABOVE_SNAPSHOT, "log", "server/node/replica/storage/log_truncator.cc",                 \
+  BUG(TRIM_ABOVE_SNAPSHOT, "log", "server/node/group/log_truncator.cc",                           \
       "the log is trimmed above the durable rows (P10)")                                          \
   BUG(TRIM_ONE_TOO_MANY, "log", "kv/wal/log_merge.cc",                                            \
       "a trim of the log takes the slot above with it")                                           \
@@ -128,7 +128,7 @@
       "a segment is recycled although votes in it are live")                                      \
   BUG(CORRUPT_IS_ABSENT, "log", "kv/wal/log_recovery.cc",                                         \
       "a damaged record reads as the end of the log (P9)")                                        \
-  BUG(LOST_ROWS_ACCEPTED, "log", "server/node/replica/stored_replica.cc",                         \
+  BUG(LOST_ROWS_ACCEPTED, "log", "server/node/group/stored_replica.cc",                           \
       "a replica whose rows were lost starts all the same (P9)")                                  \
   BUG(SEQUENCE_STAYS_ZERO, "log", "kv/engine/rocksdb/rocks_engine.cc",                            \
       "the first rows of a database are ingested at sequence number 0")                           \
@@ -140,11 +140,11 @@
       "a retry is told that its own first try failed its condition")                              \
   BUG(EXPIRED_SESSION_EXECUTES, "session", "kv/state/kv_apply.cc",                                \
       "a command of an expired session runs")                                                     \
-  BUG(CAS_AT_PROPOSE, "session", "server/node/replica/write/write_pipeline.cc",                   \
+  BUG(CAS_AT_PROPOSE, "session", "server/node/write/write_pipeline.cc",                           \
       "a condition is decided when it is proposed, not when it is applied")                       \
   BUG(DELETE_FORGETS_VERSION, "session", "kv/state/kv_apply.cc",                                  \
       "a key that was deleted begins again at its first version")                                 \
-  BUG(UNKNOWN_SAID_AS_REFUSED, "session", "server/node/replica/write/proposer.cc",                \
+  BUG(UNKNOWN_SAID_AS_REFUSED, "session", "server/node/write/proposer.cc",                        \
       "a write that may be chosen later is answered as not done")                                 \
   BUG(RETRIED_IN_A_NEW_SESSION, "session", "kv/routing/caller.cc",                                \
       "a write that may have run goes again under another session when its own is lost")          \
@@ -154,7 +154,7 @@
       "a late duplicate opens an implicit session that the shard has forgotten")                  \
   BUG(IDEMPOTENCY_KEY_FORGOTTEN, "session", "kv/state/idempotency.cc",                            \
       "a write that is sent again under its idempotency key runs again")                          \
-  BUG(FULL_DISK_REFUSES_REPEAT, "session", "server/node/worker/space_gate.cc",                    \
+  BUG(FULL_DISK_REFUSES_REPEAT, "session", "server/node/write/space_gate.cc",                     \
       "a write that was applied is refused for space when its idempotency key is repeated")       \
   BUG(ROW_TAKEN_FOR_FRESH, "session", "kv/state/kv_apply.cc",                                     \
       "a row is written as if its key had none: deleted soon, the old one comes back")            \
@@ -210,7 +210,7 @@
       "the initial values of a watch come from a replica that is behind")                         \
   BUG(RESUMES_BEFORE_SYNCED, "watch", "kv/routing/watch/key_watch.cc",                            \
       "a watch that broke off within its initial values resumes without the others")              \
-  BUG(SESSIONS_LEFT_OUT, "snapshot", "server/node/snapshot/transfer_receiver.cc",                 \
+  BUG(SESSIONS_LEFT_OUT, "snapshot", "server/node/transfer/transfer_receiver.cc",                 \
       "the session table is left out of a snapshot")                                              \
   BUG(IMPORT_KEEPS_OLD_ROWS, "snapshot",                                                          \
       "tests/support/mem_disk.cc kv/engine/rocksdb/file_disk_rows.cc",                            \
@@ -237,7 +237,7 @@
       "a slot that was applied with a wrong value leaves the apply hash right")                   \
   BUG(SENDER_TRUSTED, "move", "rebalance/move/move.cc",                                           \
       "a target that equals its sender passes although most voters differ")                       \
-  BUG(HASH_BEGUN_AT_LEVEL_2, "placement", "server/node/replica/write/write_pipeline.cc",          \
+  BUG(HASH_BEGUN_AT_LEVEL_2, "placement", "server/node/write/write_pipeline.cc",                  \
       "a leader begins the apply hash before the format level allows it (F2)")                    \
   BUG(SOURCE_DESTROYED_EARLY, "move", "rebalance/move/move.cc",                                   \
       "the old replica is destroyed before EpochStart is chosen (step 10)")                       \
@@ -251,13 +251,13 @@
       "a Split is proposed although the twins lack earlier slots (X5)")                           \
   BUG(LOCATE_STOPS_AT_FIRST_SPLIT, "split", "kv/api/shard_ranges.cc",                             \
       "a key's owner is sought only one split deep (X1)")                                         \
-  BUG(DIRECT_READ_IGNORES_RANGE, "split", "server/node/local_reads/direct_reader.cc",             \
+  BUG(DIRECT_READ_IGNORES_RANGE, "split", "server/node/read/direct_reader.cc",                    \
       "a direct read serves a key of the other half (X14)")                                       \
   BUG(CHILD_RESTARTS_VERSIONS, "split", "kv/state/kv_apply.cc",                                   \
       "a child counts its versions from 0 (X13)")                                                 \
   BUG(SWEEP_LEAVES_EXPIRY_ROW, "split", "kv/state/kv_apply.cc",                                   \
       "the sweep leaves a key's expiry row (X12)")                                                \
-  BUG(SCAN_SHOWS_FOREIGN_KEYS, "split", "server/node/replica/read/read_executor.cc",              \
+  BUG(SCAN_SHOWS_FOREIGN_KEYS, "split", "server/node/read/read_executor.cc",                      \
       "a scan returns keys of the other half (X11)")                                              \
   BUG(RESULTS_MERGED_BY_NEW_RANGES, "split", "kv/txn/coordinator.cc",                             \
       "a recorded commit is matched to the shards of after a split (X19)")                        \
@@ -272,17 +272,17 @@
       "a watch starts in the child from now (X17)")                                               \
   BUG(TWINS_DESTROYED_FIRST, "split", "rebalance/move/split.cc",                                  \
       "a rollback destroys the twins before RemoveLearner is chosen (X9)")                        \
-  BUG(HELD_WRITES_OUTLIVE_A_SPLIT, "split", "server/node/replica/write/write_pipeline.cc",        \
+  BUG(HELD_WRITES_OUTLIVE_A_SPLIT, "split", "server/node/write/write_pipeline.cc",                \
       "writes that were held for a Split are proposed after it (X2)")                             \
-  BUG(HELD_READS_OUTLIVE_A_SPLIT, "split", "server/node/replica/read/read_queue.cc",              \
+  BUG(HELD_READS_OUTLIVE_A_SPLIT, "split", "server/node/read/read_queue.cc",                      \
       "reads that were held for a Split are served after it (X11)")                               \
-  BUG(SPLIT_IGNORES_INTENTS, "split", "server/node/replica/membership/membership_changer.cc",     \
+  BUG(SPLIT_IGNORES_INTENTS, "split", "server/node/group/membership_changer.cc",                  \
       "a Split is proposed while a transaction holds locks (X5)")                                 \
-  BUG(SHALLOWER_REPLICA_SERVES, "test", "server/node/replica/context/replica_context.cc",         \
+  BUG(SHALLOWER_REPLICA_SERVES, "test", "server/node/context/replica_context.cc",                 \
       "a replica that lacks a Split serves a request for one half (X3)")                          \
   BUG(TWIN_IDS_REUSED, "test", "rebalance/placement/placement_splits.cc",                         \
       "a second attempt to split uses the replica ids of the first (X4)")                         \
-  BUG(TWIN_GETS_LATER_SNAPSHOT, "test", "server/node/snapshot/transfer_server.cc",                \
+  BUG(TWIN_GETS_LATER_SNAPSHOT, "test", "server/node/transfer/transfer_server.cc",                \
       "a twin installs its parent's snapshot from after the Split (X8)")                          \
   BUG(REBUILT_WITHOUT_LOG, "test", "server/node/control/recovery/last_resort_copy.cc",            \
       "a shard that is rebuilt from an older replica lacks its unflushed writes (X10)")           \
@@ -298,11 +298,11 @@
       "an old client gets no final error from a shard that has split (X23)")                      \
   BUG(OLD_CLIENTS_IGNORED, "test", "rebalance/planner/split_planner.cc",                          \
       "a shard splits although an old client was served (X24)")                                   \
-  BUG(SICK_PEER_GETS_LEASES, "test", "server/node/replica/read/lease_gate.cc",                    \
+  BUG(SICK_PEER_GETS_LEASES, "test", "server/node/group/lease_gate.cc",                           \
       "a leader grants read leases to a peer that is late or far")                                \
-  BUG(REPAIR_TAKES_OLD_SNAPSHOT, "test", "server/node/worker/replica_repair.cc",                  \
+  BUG(REPAIR_TAKES_OLD_SNAPSHOT, "test", "server/node/repair/replica_repair.cc",                  \
       "damaged rows are replaced by a snapshot that lacks chosen slots")                          \
-  BUG(REPAIR_IGNORES_QUORUM, "test", "server/node/worker/replica_repair.cc",                      \
+  BUG(REPAIR_IGNORES_QUORUM, "test", "server/node/repair/replica_repair.cc",                      \
       "a damaged replica closes for its repair although the shard needs its vote")                \
   BUG(CUT_LINK_NOT_BYPASSED, "test", "server/node/worker/worker.cc",                              \
       "a node keeps sending requests over a link that it knows to be cut")                        \
@@ -315,7 +315,7 @@
       "a node joins although it does not support the format level (F3)")                          \
   BUG(FINALIZE_SKIPS_SILENT_NODES, "placement", "server/node/placement/format_upgrader.cc",       \
       "the format level rises although a node did not respond (F3)")                              \
-  BUG(HINTS_SENT_AT_LEVEL_1, "placement", "server/node/replica/write/write_pipeline.cc",          \
+  BUG(HINTS_SENT_AT_LEVEL_1, "placement", "server/node/write/write_pipeline.cc",                  \
       "a leader sends hints before the format level allows them (F2)")                            \
   BUG(WIPED_FOUNDER_VOTES, "placement", "rebalance/placement/founding.cc",                        \
       "an emptied disk recreates the voters that the founding gave it (P9)")                      \
@@ -323,15 +323,15 @@
       "the placement group of three founders starts with one voter")                              \
   BUG(STAMP_NOT_SAVED, "placement", "server/node/control/recovery/restore_guard.cc",              \
       "peers hear of a disk's stamp that is not durable")                                         \
-  BUG(ARCHIVE_SKIPS_A_SLOT, "snapshot", "server/node/replica/storage/log_archive.cc",             \
+  BUG(ARCHIVE_SKIPS_A_SLOT, "snapshot", "server/node/group/log_archive.cc",                       \
       "the log is served from disk under the wrong slot numbers")                                 \
-  BUG(LOG_NOT_ARCHIVED, "snapshot", "server/node/replica/storage/log_truncator.cc",               \
+  BUG(LOG_NOT_ARCHIVED, "snapshot", "server/node/group/log_truncator.cc",                         \
       "the log that a snapshot needs is dropped when it outgrows memory")                         \
-  BUG(PIN_ENDS_AT_FIRST_REPORT, "snapshot", "server/node/snapshot/snapshot_pins.cc",              \
+  BUG(PIN_ENDS_AT_FIRST_REPORT, "snapshot", "server/node/transfer/snapshot_pins.cc",              \
       "the log is kept until a snapshot is installed, but not while its receiver catches up")     \
-  BUG(ONLY_LEADER_ASKED_FOR_LOG, "snapshot", "server/node/snapshot/log_search.cc",                \
+  BUG(ONLY_LEADER_ASKED_FOR_LOG, "snapshot", "server/node/transfer/log_search.cc",                \
       "a change of leader during a copy makes it start again")                                    \
-  BUG(WRITE_LIMIT_IGNORED, "move", "server/node/replica/write/write_throttle.h",                  \
+  BUG(WRITE_LIMIT_IGNORED, "move", "server/node/write/write_throttle.h",                          \
       "a move that cannot keep up does not slow the writers")                                     \
   BUG(LATE_READ_FILLS_CACHE, "reads", "kv/engine/row_cache.cc",                                   \
       "a background read caches a row that was replaced meanwhile")                               \
@@ -343,13 +343,13 @@
       "a flush ends before the engine has the frozen tables")                                     \
   BUG(EXPIRED_ROW_STAYS_CACHED, "reads", "kv/engine/pending_rows.cc",                             \
       "a row that expiry has removed stays in the cache")                                         \
-  BUG(CACHE_SURVIVES_SNAPSHOT, "reads", "server/node/replica/stored_replica.cc",                  \
+  BUG(CACHE_SURVIVES_SNAPSHOT, "reads", "server/node/group/stored_replica.cc",                    \
       "cached rows are served after a snapshot has replaced them")                                \
-  BUG(CACHE_SURVIVES_SPLIT, "test", "server/node/local_reads/direct_reader.cc",                   \
+  BUG(CACHE_SURVIVES_SPLIT, "test", "server/node/read/direct_reader.cc",                          \
       "a cached row is served although a split gave its key to the other half")                   \
   BUG(PUT_LEAVES_RANGE_EMPTY, "reads", "kv/engine/empty_ranges.cc",                               \
       "scans skip a key that was put into a range of tombstones")                                 \
-  BUG(LATE_RANGE_TRUSTED, "reads", "server/node/replica/context/tombstone_tracker.cc",            \
+  BUG(LATE_RANGE_TRUSTED, "reads", "server/node/context/tombstone_tracker.cc",                    \
       "scans skip a key that was put while its range was found empty")                            \
   BUG(FOREIGN_KEY_EXPIRES, "test", "kv/state/kv_apply.cc",                                        \
       "a foreign key expires where compaction has left it (X26)")                                 \
@@ -357,13 +357,13 @@
       "a digest includes the foreign rows that compaction has left (X26)")                        \
   BUG(FOREIGN_EVENT_KEPT, "test", "kv/state/history.cc",                                          \
       "a foreign event is kept for a watched prefix, with or without its value (X26)")            \
-  BUG(FILTER_BEFORE_FLUSH, "split", "server/node/replica/storage/split_compactor.cc",             \
+  BUG(FILTER_BEFORE_FLUSH, "split", "server/node/split/split_compactor.cc",                       \
       "foreign rows are dropped before the Split is durable (X27)")                               \
-  BUG(FILTER_IGNORES_OLD_VIEWS, "test", "server/node/replica/storage/split_compactor.cc",         \
+  BUG(FILTER_IGNORES_OLD_VIEWS, "test", "server/node/split/split_compactor.cc",                   \
       "foreign rows are dropped under a cut or digest from before the Split (X28)")               \
   BUG(CUT_MISSES_SPLIT, "test", "kv/state/state_machine.cc",                                      \
       "a backup's cut has the range of a later Split (X28)")                                      \
-  BUG(RECOUNT_USES_LATER_COUNTERS, "test", "server/node/replica/storage/recounter.cc",            \
+  BUG(RECOUNT_USES_LATER_COUNTERS, "test", "server/node/split/recounter.cc",                      \
       "a count is compared with the counters of a later slot (X29)")                              \
   BUG(RECOUNT_IGNORES_DEPTH, "test", "kv/state/kv_apply.cc",                                      \
       "a count from before a further split is applied (X29)")                                     \
@@ -371,7 +371,7 @@
       "a repeated count is subtracted again (X29)")                                               \
   BUG(COMPACTION_FORGOTTEN, "split", "kv/state/state_machine.cc",                                 \
       "a restart or a snapshot forgets that foreign rows are left (X30)")                         \
-  BUG(COMPACTION_COVERS_NEXT_SPLIT, "split", "server/node/replica/storage/split_compactor.cc",    \
+  BUG(COMPACTION_COVERS_NEXT_SPLIT, "split", "server/node/split/split_compactor.cc",              \
       "a compaction counts for a split that came after it began (X30)")                           \
   BUG(UPGRADE_FORGETS_SWEEP, "test", "kv/state/kv_apply.cc",                                      \
       "format level 4 takes an unfinished sweep for a finished one (X31)")                        \
@@ -389,7 +389,7 @@
       "a watch joins a feed that has passed its position")                                        \
   BUG(OLD_POLL_MOVES_A_NEW_WATCH, "watch", "kv/routing/watch/key_watch.cc",                       \
       "a poll that lacks a watch's prefix moves that watch's position")                           \
-  BUG(TIME_CLOSED_OVER_OPEN_BATCH, "watch", "server/node/replica/write/watch_clock.cc",           \
+  BUG(TIME_CLOSED_OVER_OPEN_BATCH, "watch", "server/node/write/watch_clock.cc",                   \
       "a cursor passes the time of a batch that is not applied yet")                              \
   BUG(NEW_LEADER_IGNORES_HORIZON, "test", "kv/state/history.cc",                                  \
       "a new leader stamps events before a time that the former one has closed")                  \
@@ -397,7 +397,7 @@
       "idle shards are not asked to pass the time of delivered events")                           \
   BUG(SYNCED_BEFORE_OLD_EVENTS, "watch", "kv/routing/watch/initial_values.cc",                    \
       "the cursor of synced lies before events that the initial values replace")                  \
-  BUG(READ_BY_OLD_TIME, "reads", "server/node/replica/read/read_queue.cc",                        \
+  BUG(READ_BY_OLD_TIME, "reads", "server/node/read/read_queue.cc",                                \
       "a read judges expiry by the time of the last batch, however old that is")                  \
   BUG(FEED_RESET_IGNORED, "watch", "kv/routing/watch/watch_hub.cc",                               \
       "watches stay attached to a feed that has skipped events")                                  \
@@ -407,7 +407,7 @@
       "a backup overlooks a fence that expired and was set again")                                \
   BUG(HOLDER_COUNTS_FROM_ANSWER, "test", "client/src/lock_holder.cc",                             \
       "a lock's holder counts a renewal from its response")                                       \
-  BUG(POLL_SURVIVES_SPLIT, "test", "server/node/replica/read/watch_service.cc",                   \
+  BUG(POLL_SURVIVES_SPLIT, "test", "server/node/watch/watch_service.cc",                          \
       "a poll that waits while its shard splits is answered by one half (X17)")                   \
   BUG(RANGE_LOCK_NOT_TAKEN, "transaction", "kv/txn/lock_table.cc",                                \
       "a prepare does not lock the range that it has checked (T15)")                              \
@@ -429,11 +429,11 @@
       "a read snapshot does not confirm that a shard's version is unchanged")                     \
   BUG(SNAPSHOT_CHECKS_LOCKS_AT_PIN, "test", "kv/state/shard_stamp.cc",                            \
       "a read snapshot looks for prepared writes only when it pins")                              \
-  BUG(SNAPSHOT_CONFIRMS_AT_PIN, "test", "server/node/worker/read_snapshot_attempt.cc",            \
+  BUG(SNAPSHOT_CONFIRMS_AT_PIN, "test", "server/node/read_snapshot/read_snapshot_attempt.cc",     \
       "a read snapshot confirms a shard before all are pinned")                                   \
-  BUG(TAG_SNAPSHOT_IGNORES_LOCKS, "test", "server/node/replica/read/view_pinner.cc",              \
+  BUG(TAG_SNAPSHOT_IGNORES_LOCKS, "test", "server/node/read_snapshot/view_pinner.cc",             \
       "the read snapshot of a tag does not wait for a prepared write")                            \
-  BUG(SNAPSHOT_LOSES_SPLIT_ROWS, "test", "server/node/replica/read/view_pinner.cc",               \
+  BUG(SNAPSHOT_LOSES_SPLIT_ROWS, "test", "server/node/read_snapshot/view_pinner.cc",              \
       "a split's compaction removes rows that a read snapshot needs (X28)")                       \
   BUG(SECOND_MOVE_TAKEN, "placement", "rebalance/placement/placement_moves.cc",                   \
       "a second move of a shard is taken beside the one that runs")                               \

@@ -7,7 +7,7 @@
 // on the log alone.
 //
 // An event is stamped with watch time: replicated time, or the floor of the WatchLease if that is
-// later. server/node/replica/write/watch_clock.h says what the lease is for.
+// later. server/node/write/watch_clock.h says what the lease is for.
 #pragma once
 
 #include <cstddef>

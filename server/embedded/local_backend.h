@@ -17,7 +17,7 @@
 #include "kv/base/executor.h"
 #include "kv/base/host_process.h"
 #include "kv/base/newest_value.h"
-#include "server/node/local_reads/direct_reader.h"
+#include "server/node/read/direct_reader.h"
 
 namespace decree {
 

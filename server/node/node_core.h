@@ -23,7 +23,7 @@
 #include "server/node/common/node_door.h"
 #include "server/node/common/node_figures.h"
 #include "server/node/common/transport.h"
-#include "server/node/local_reads/direct_reader.h"
+#include "server/node/read/direct_reader.h"
 
 namespace decree::node {
 

@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "kv/api/read_snapshot.h"
-#include "server/node/worker/read_snapshot_steps.h"
+#include "server/node/read_snapshot/read_snapshot_steps.h"
 #include "tests/formats/golden_file.h"
 
 namespace decree::formats {

@@ -4,7 +4,7 @@
 #include "server/node/common/node_rpc.h"
 #include "server/node/control/recovery/restore_guard.h"
 #include "server/node/placement/disk_history.h"
-#include "server/node/worker/space_gate.h"
+#include "server/node/write/space_gate.h"
 #include "tests/formats/examples.h"
 #include "tests/formats/golden_file.h"
 

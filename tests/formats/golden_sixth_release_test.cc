@@ -2,7 +2,7 @@
 #include "kv/api/implicit_session.h"
 #include "kv/api/read_snapshot.h"
 #include "server/node/common/node_rpc.h"
-#include "server/node/worker/read_snapshot_steps.h"
+#include "server/node/read_snapshot/read_snapshot_steps.h"
 #include "tests/formats/golden_file.h"
 #include "tests/store/machine_fixture.h"
 

@@ -8,7 +8,7 @@
 #include "kv/fs/staged_file.h"
 #include "server/node/transfer/transfer_client.h"
 #include "tests/fuzz/fuzz_target.h"
-#include "tests/node/replica/host_cluster.h"
+#include "tests/node/host_cluster.h"
 #include "tests/support/mem_disk.h"
 
 namespace decree::fuzz {

@@ -15,7 +15,7 @@
 
 #include "server/node/common/node_rpc.h"
 #include "server/node/node_core.h"
-#include "tests/node/replica/host_cluster.h"
+#include "tests/node/host_cluster.h"
 #include "tests/support/mem_disk.h"
 
 namespace decree::node {

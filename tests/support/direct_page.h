@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "server/node/local_reads/direct_reader.h"
+#include "server/node/read/direct_reader.h"
 
 namespace decree::node {
 

@@ -62,10 +62,17 @@ EDGES = {
 
 # The folders of server/node, lowest first. A file includes only its own folder and earlier ones.
 NODE_FOLDERS = [f"server/node/{name}".rstrip("/") for name in (
-    "local_reads", "common", "clock", "health", "replica/context", "replica/write", "transfer",
-    "snapshot", "txn", "replica/storage", "replica/read", "replica/membership", "replica", "worker",
-    "placement", "admin", "control/state", "control/startup", "control/recovery",
-    "control/placement", "control/reporting", "control", "")]
+    "common", "clock", "health", "context", "compaction", "transfer", "group", "write", "split",
+    "txn", "read", "watch", "read_snapshot", "backup", "repair", "worker", "placement", "admin",
+    "control/state", "control/startup", "control/recovery", "control/placement",
+    "control/reporting", "control", "")]
+# Of modules in server/node that include each other. A module is a source with its header.
+MAX_NODE_CYCLE = 3
+# (folder, pattern, reason): what the code of a folder must not name.
+NODE_FORBIDDEN_NAMES = [
+    ("server/node/group/", r"\bKvMachine\b", "the Paxos host runs any state machine"),
+    ("server/node/", r"_cast<[^>]*Machine\b", "a service gets its machine with its type"),
+]
 
 # The layers that may read clocks, start threads, take locks and draw real randomness.
 EDGE_LAYERS = {"net", "client", "client_public", "cli", "examples", "rocks", "main", "bench",
@@ -76,7 +83,7 @@ EDGE_FILES = ["kv/base/host_process*", "kv/base/newest_value*", "kv/base/process
               "kv/base/per_thread*",
               "kv/wal/shard_log*", "kv/wal/log_*", "kv/fs/file_*", "kv/fs/posix_*",
               "kv/fs/background_pool*", "kv/fs/io_scheduler*", "kv/engine/table_queue*",
-              "kv/engine/row_cut*", "server/node/local_reads/read_snapshot_table*",
+              "kv/engine/row_cut*", "server/node/context/read_snapshot_table*",
               "kv/fs/pending_operations*"]
 
 # System headers and the layers that may include them (pattern of the header -> layers).

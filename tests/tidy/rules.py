@@ -51,6 +51,39 @@ def one_way_includes(tree):
                 yield path, include.line, f"{folder} must not include {include.path}"
 
 
+def _reachable(edges, start):
+    seen, pending = set(), [start]
+    while pending:
+        for module in edges.get(pending.pop(), set()) - seen:
+            seen.add(module)
+            pending.append(module)
+    return seen
+
+
+def small_cycles(tree):
+    """In server/node, only a few modules depend on each other in a cycle."""
+    edges, path_of = {}, {}
+    for path in tree.paths(*CXX, under="server/node/"):
+        module = os.path.splitext(path)[0]
+        path_of[module] = path
+        edges.setdefault(module, set()).update(
+            os.path.splitext(include.path)[0] for include in cxx.includes(tree.files[path]))
+    reachable = {module: _reachable(edges, module) for module in edges}
+    for module, reached in reachable.items():
+        cycle = sorted(other for other in reached if module in reachable.get(other, ()))
+        if len(cycle) > config.MAX_NODE_CYCLE and module == cycle[0]:
+            yield path_of[module], 1, f"a cycle of {len(cycle)} modules: {', '.join(cycle)}"
+
+
+def forbidden_names(tree):
+    """The Paxos host does not know the key-value machine, and nothing casts to a machine."""
+    for folder, pattern, reason in config.NODE_FORBIDDEN_NAMES:
+        for path in tree.paths(*CXX, under=folder):
+            for number, line in enumerate(tree.files[path].splitlines(), 1):
+                if re.search(pattern, line):
+                    yield path, number, reason
+
+
 def include_form(tree):
     """Own headers are included in quotes, from the root; no path climbs."""
     for path in tree.paths(*CXX):
@@ -298,7 +331,7 @@ def planted_bugs(tree):
                 yield path, line, "includes the list of bugs, so each new bug would recompile it"
 
 
-ALL = [include_edges, one_way_includes, test_imports,
+ALL = [include_edges, one_way_includes, small_cycles, forbidden_names, test_imports,
        include_form, system_includes, edge_calls, program_calls, function_length,
        file_size, white_space, left_undone, dead_files, config_is_true, honest_tests,
        links, document_commands, scenarios_have_tests, cmake_options, planted_bugs,

@@ -43,11 +43,24 @@ def _scenarios(left_out=0):
             "tests/cluster/test_b.py": f"def test_scenario_{numbers}hold(cluster):\n"}
 
 
+def _cycle_of(names):
+    """Each source includes the next module's header, so no header is part of a cycle."""
+    return {f"server/node/worker/{name}.cc": f'#include "server/node/worker/{following}.h"\n'
+            for name, following in zip(names, names[1:] + names[0])}
+
+
 # (rule, files, part of the finding expected; None: nothing may be found)
 CASES = [
     *((rules.one_way_includes, {f"server/node/{folder}/a.h": _USES_CONTROL, _CONTROL: ""},
        f"{folder} must not include {_CONTROL}")
-      for folder in ("worker", "replica", "replica/write", "snapshot", "placement", "admin")),
+      for folder in ("worker", "group", "write", "transfer", "placement", "admin")),
+    (rules.small_cycles, _cycle_of("abcd"), "a cycle of 4 modules"),
+    (rules.small_cycles, _cycle_of("abc"), None),
+    (rules.forbidden_names, {"server/node/group/a.h": "store::KvMachine* kv;\n"},
+     "any state machine"),
+    (rules.forbidden_names, {"server/node/read/a.cc": "dynamic_cast<store::KvMachine*>(m);\n"},
+     "with its type"),
+    (rules.forbidden_names, {"server/node/read/a.h": "store::KvMachine& kv;\n"}, None),
     (rules.one_way_includes, {"server/node/new/a.cc": ""}, "has no place in NODE_FOLDERS"),
     (rules.one_way_includes, {"server/node/node_core.cc": _USES_CONTROL,
                               _CONTROL: '#include "server/node/worker/worker.h"\n'}, None),

@@ -12,7 +12,6 @@
 #include "kv/engine/row_cache.h"
 #include "kv/fs/disk_counts.h"
 #include "rebalance/monitor/limit_usage.h"
-#include "server/node/local_reads/read_snapshot_table.h"
 
 namespace decree::node {
 
@@ -112,6 +111,14 @@ struct MoveCounts {
   std::uint64_t splits_rolled_back = 0;
   Histogram durations;  // from the decision to the end, whichever it was
   Histogram pauses;     // how long writes waited for a switch
+};
+
+struct ReadSnapshotFigures {
+  std::uint64_t snapshots = 0;
+  Duration oldest_age{};
+  std::uint64_t pinned_bytes = 0;
+  std::uint64_t pauses = 0;
+  Duration paused{};
 };
 
 struct NodeFigures {

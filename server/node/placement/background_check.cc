@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "kv/base/period.h"
+#include "server/node/group/digest_runner.h"
 #include "server/node/placement/key_count_mismatch.h"
-#include "server/node/replica/storage/digest_runner.h"
 
 namespace decree::node {
 namespace {

@@ -10,7 +10,7 @@
 
 #include "kv/engine/disk.h"
 #include "server/node/common/node_rpc.h"
-#include "server/node/replica/context/host_env.h"
+#include "server/node/context/host_env.h"
 #include "server/node/transfer/source_session.h"
 
 namespace decree::node {

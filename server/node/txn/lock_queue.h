@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "kv/txn/lock_table.h"
-#include "server/node/replica/write/pending_write.h"
 #include "server/node/txn/transaction_recovery.h"
+#include "server/node/write/pending_write.h"
 
 namespace decree::node {
 

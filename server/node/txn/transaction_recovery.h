@@ -9,8 +9,8 @@
 #include <set>
 
 #include "kv/state/state_machine.h"
-#include "server/node/replica/context/replica_context.h"
-#include "server/node/replica/write/write_pipeline.h"
+#include "server/node/context/replica_context.h"
+#include "server/node/write/write_pipeline.h"
 
 namespace decree::node {
 

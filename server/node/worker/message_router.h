@@ -10,7 +10,7 @@
 #include "consensus/messages.h"
 #include "kv/base/ids.h"
 #include "server/node/worker/replica_table.h"
-#include "server/node/worker/space_gate.h"
+#include "server/node/write/space_gate.h"
 
 namespace decree::node {
 

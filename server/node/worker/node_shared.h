@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "kv/api/shard_map.h"
-#include "server/node/common/node_resources.h"
+#include "server/node/context/node_resources.h"
 #include "server/node/worker/worker.h"
 
 namespace decree::node {

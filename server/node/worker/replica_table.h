@@ -12,11 +12,11 @@
 #include <vector>
 
 #include "server/node/common/concurrency_limit.h"
-#include "server/node/replica/context/worker_env.h"
-#include "server/node/replica/kv_shard.h"
-#include "server/node/replica/placement_shard.h"
-#include "server/node/snapshot/checkpoint_server.h"
-#include "server/node/worker/repair_service.h"
+#include "server/node/context/worker_env.h"
+#include "server/node/repair/repair_service.h"
+#include "server/node/transfer/checkpoint_server.h"
+#include "server/node/worker/kv_shard.h"
+#include "server/node/worker/placement_shard.h"
 #include "server/node/worker/worker_listener.h"
 
 namespace decree::node {

@@ -7,18 +7,18 @@
 #include <string>
 
 #include "kv/routing/operation.h"
-#include "server/node/snapshot/transfer_server.h"
-#include "server/node/worker/backup_server.h"
-#include "server/node/worker/coordinator_service.h"
-#include "server/node/worker/node_scan.h"
-#include "server/node/worker/read_snapshot_coordinator.h"
-#include "server/node/worker/read_snapshot_participant.h"
+#include "server/node/backup/backup_server.h"
+#include "server/node/read/node_scan.h"
+#include "server/node/read/view_reader.h"
+#include "server/node/read_snapshot/read_snapshot_coordinator.h"
+#include "server/node/read_snapshot/read_snapshot_participant.h"
+#include "server/node/transfer/transfer_server.h"
+#include "server/node/txn/coordinator_service.h"
+#include "server/node/watch/subscription_service.h"
 #include "server/node/worker/replica_table.h"
 #include "server/node/worker/request_metrics.h"
-#include "server/node/worker/subscription_service.h"
-#include "server/node/worker/view_reader.h"
 #include "server/node/worker/worker_listener.h"
-#include "server/node/worker/write_admission.h"
+#include "server/node/write/write_admission.h"
 
 namespace decree::node {
 

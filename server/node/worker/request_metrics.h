@@ -3,7 +3,7 @@
 #pragma once
 
 #include "kv/api/rpc.h"
-#include "server/node/replica/context/worker_env.h"
+#include "server/node/context/worker_env.h"
 
 namespace decree::node {
 

@@ -6,7 +6,7 @@
 #include <memory>
 #include <utility>
 
-#include "server/node/replica/context/worker_env.h"
+#include "server/node/context/worker_env.h"
 #include "server/node/worker/message_router.h"
 #include "server/node/worker/replica_table.h"
 #include "server/node/worker/request_dispatcher.h"

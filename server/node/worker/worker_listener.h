@@ -4,7 +4,7 @@
 
 #include "kv/api/rpc.h"
 #include "server/node/common/node_rpc.h"
-#include "server/node/worker/repair_env.h"
+#include "server/node/repair/repair_env.h"
 
 namespace decree::node {
 

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "tests/node/replica/host_cluster.h"
+#include "tests/node/host_cluster.h"
 
 namespace decree::node {
 namespace {

@@ -4,7 +4,7 @@
 #include <filesystem>
 
 #include "kv/engine/rocksdb/file_disk.h"
-#include "tests/node/replica/host_cluster.h"
+#include "tests/node/host_cluster.h"
 #include "tests/store/temp_dir.h"
 #include "tests/store/test_disk.h"
 

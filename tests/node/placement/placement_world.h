@@ -18,7 +18,7 @@
 #include "server/node/common/node_rpc.h"
 #include "server/node/control/state/catalogs.h"
 #include "server/node/placement/placement_port.h"
-#include "tests/node/replica/host_cluster.h"
+#include "tests/node/host_cluster.h"
 #include "tests/support/mem_disk.h"
 
 namespace decree::node {

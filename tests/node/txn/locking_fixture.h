@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "kv/api/transaction.h"
-#include "tests/node/replica/host_cluster.h"
+#include "tests/node/host_cluster.h"
 
 namespace decree::node {
 

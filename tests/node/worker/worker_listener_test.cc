@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "server/node/worker/node_shared.h"
-#include "tests/node/replica/host_cluster.h"
+#include "tests/node/host_cluster.h"
 
 namespace decree::node {
 namespace {

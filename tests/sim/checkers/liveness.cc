@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "server/node/replica/write/write_pipeline.h"
+#include "server/node/write/write_pipeline.h"
 
 namespace decree::sim {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "kv/api/transaction.h"
 #include "kv/routing/read_snapshots.h"
-#include "server/node/worker/read_snapshot_steps.h"
+#include "server/node/read_snapshot/read_snapshot_steps.h"
 #include "tests/sim/scenarios/scenario_fixture.h"
 
 namespace decree::sim {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "server/node/common/node_rpc.h"
-#include "server/node/local_reads/local_shards.h"
+#include "server/node/context/local_shards.h"
 #include "server/node/worker/worker.h"
 
 namespace decree::node {

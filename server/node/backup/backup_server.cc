@@ -1,0 +1,109 @@
+#include "server/node/backup/backup_server.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "kv/base/check.h"
+
+namespace decree::node {
+namespace {
+
+// Of a worker. A checkpoint keeps replaced files on the disk.
+constexpr std::size_t kMaxBackupCheckpoints = 8;
+constexpr std::size_t kMaxFencedOpenings = 64;
+constexpr Duration kMaxOpeningWait = 1s;
+
+RpcResponse CutGone() { return RefusalOf({Errc::kNotFound, "the cut is gone"}); }
+
+}  // namespace
+
+// An opening flushes the rows: it takes the turn of a chunk, so that openings without end do no
+// more than moves may. Behind a fence, which takes the right to write, transactions wait for the
+// openings of all shards: those are not throttled, and are limited for each replica.
+bool BackupServer::Admit(const ReplicaHost& host, bool fenced) {
+  const auto counts = [&](const auto& item) {
+    return fenced ? item.second.key == host.key() : !item.second.fenced;
+  };
+  const auto open = static_cast<std::size_t>(std::ranges::count_if(checkpoints_.open(), counts));
+  if (fenced) return open < kMaxBackupCheckpoints && opening_ < kMaxFencedOpenings;
+  MoveGate& gate = env_.move_gate(host.disk());
+  return open + opening_ < kMaxBackupCheckpoints &&
+         gate.Take(env_.executor().Now(), gate.ChunkBytes(IoPriority::kNormal), IoPriority::kNormal,
+                   kMaxOpeningWait);
+}
+
+void BackupServer::Open(ReplicaHost& host, ViewPinner& pinner, const BackupOpen& open,
+                        RpcReply reply) {
+  DECREE_CHECK(&pinner.context() == &host.context());
+  const bool cuts = !open.cut.empty();
+  if (cuts && open.cut.front() != kNewCut) return OpenCut(host, open.cut.front(), std::move(reply));
+  if (const Slot applied = host.sender().CatchUp(); applied < open.at_least) {
+    RpcResponse refusal = RefusalOf({Errc::kBusy, "replica has applied slot " + ToString(applied) +
+                                                      " but the backup needs slot " +
+                                                      ToString(open.at_least) + "; retry later"});
+    refusal.info->cause = RefusalCause::kReplicaBehind;
+    return reply(std::move(refusal));
+  }
+  const bool fenced = pinner.IsFenced();
+  if (cuts && !fenced) {
+    return reply(RefusalOf({Errc::kUnavailable, "the backup's fence has expired"}));
+  }
+  if (!Admit(host, fenced)) {
+    return reply(RefusalOf({Errc::kBusy, "too many backups and moves on this node; retry later"}));
+  }
+  if (cuts) return AddCut(host, pinner.TakeCut(), reply);
+  // A client does not notice that a node has restarted, so a number from before the restart must
+  // not name a new checkpoint.
+  checkpoints_.RandomizeIds();
+  ++opening_;
+  auto done = [this, key = host.key(), disk = &host.disk(), fenced,
+               reply = std::move(reply)](const Result<TransferSender::Files>& files) {
+    DECREE_CHECK(opening_ > 0);
+    --opening_;
+    if (!files) return reply(RefusalOf(files.error()));
+    reply(ResponseOf(checkpoints_.Add({key, disk, *files, fenced}), files->get()));
+  };
+  host.sender().Open(ReplicaId{}, std::move(done));
+}
+
+void BackupServer::AddCut(const ReplicaHost& host, std::shared_ptr<store::RowCut> cut,
+                          const RpcReply& reply) {
+  checkpoints_.RandomizeIds();
+  reply(ResponseOf(checkpoints_.Add({host.key(), &host.disk(), nullptr, true, std::move(cut)}),
+                   nullptr));
+}
+
+// Not throttled, because a cut takes more memory the longer it waits.
+void BackupServer::OpenCut(ReplicaHost& host, std::uint64_t id, RpcReply reply) {
+  CheckpointServer::Checkpoint* checkpoint = checkpoints_.Use(id);
+  std::shared_ptr<store::RowCut> cut = checkpoint != nullptr ? std::move(checkpoint->cut) : nullptr;
+  if (!cut || !host.rows().HasCut(*cut)) return reply(CutGone());
+  auto done = [this, id, reply = std::move(reply)](const Result<TransferSender::Files>& files) {
+    if (!files) return reply(RefusalOf(files.error()));
+    CheckpointServer::Checkpoint* opened = checkpoints_.Use(id);
+    if (opened == nullptr) return reply(CutGone());
+    opened->files = *files;
+    reply(ResponseOf(id, files->get()));
+  };
+  host.sender().Open(ReplicaId{}, std::move(done), std::move(cut));
+}
+
+void BackupServer::Read(const BackupRead& read, RpcReply reply) {
+  const CheckpointServer::Checkpoint* checkpoint = checkpoints_.Use(read.id);
+  if (checkpoint != nullptr && read.file.empty()) return reply({});
+  const std::uint32_t size =
+      checkpoint == nullptr ? 0 : env_.move_gate(*checkpoint->disk).ChunkBytes(IoPriority::kNormal);
+  checkpoints_.Read({read.id, read.file, read.offset, size, IoPriority::kNormal}, std::move(reply));
+}
+
+RpcResponse BackupServer::ResponseOf(std::uint64_t id, const store::SnapshotSource* files) const {
+  FrozenShard shard{id, {}};
+  if (files != nullptr) {
+    for (const store::SnapshotFile& file : files->files()) {
+      shard.files.push_back({file.name, file.bytes, file.checksum});
+    }
+  }
+  return {.served_by = env_.node(), .body = Encode(shard)};
+}
+
+}  // namespace decree::node

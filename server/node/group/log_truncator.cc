@@ -1,0 +1,227 @@
+#include "server/node/group/log_truncator.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "consensus/slot_log.h"
+#include "kv/base/bug.h"
+#include "kv/base/check.h"
+#include "kv/base/mark.h"
+
+namespace decree::node {
+namespace {
+
+// The tail of the log below the flushed rows that is kept in any case, so that a member that was
+// away briefly catches up without a snapshot.
+constexpr std::uint64_t kTailSlots = 512;
+constexpr std::size_t kTailBytes = std::size_t{1} << 20;  // less if the replicas' share is smaller
+constexpr Duration kFlushRetryDelay = 100ms;
+constexpr Duration kArchiveCheckInterval = 1s;
+
+std::size_t ReplicatedBytes(const consensus::Message& message) {
+  const std::vector<consensus::Decree>* decrees = nullptr;
+  if (const auto* accept = std::get_if<consensus::Accept>(&message)) decrees = &accept->decrees;
+  if (const auto* learned = std::get_if<consensus::Learned>(&message)) decrees = &learned->decrees;
+  if (decrees == nullptr) return 0;
+  std::size_t bytes = 0;
+  for (const consensus::Decree& decree : *decrees) bytes += View(decree.payload).size();
+  return bytes;
+}
+
+}  // namespace
+
+void LogTruncator::Open() {
+  context_.env().flush_scheduler().Add(context_.key(), {context_.Guard([this] { Flush(); }),
+                                                        context_.Guard([this] { loop_.Mark(); })});
+}
+
+void LogTruncator::Close() {
+  NoteKept(0);
+  archive_timer_.Cancel();
+  archive_.Trim(replica_.trimmed());
+  context_.env().flush_scheduler().Remove(context_.key());
+}
+
+bool LogTruncator::Admit(const consensus::Message& message) {
+  const std::size_t bytes = ReplicatedBytes(message);
+  if (bytes == 0 || context_.key().shard == kPlacementShard) return true;
+  // Slots that wait for a disk read have not been reported yet.
+  if (applier_.unapplied_bytes() > 0) ReportUsage(engine_.UnflushedBytes());
+  const bool admitted = context_.env().flush_scheduler().AdmitReplication(context_.key(), bytes);
+  refused_bytes_ = admitted ? 0 : bytes;
+  return admitted;
+}
+
+bool LogTruncator::MayAskForLog() {
+  return refused_bytes_ == 0 ||
+         context_.env().flush_scheduler().AdmitReplication(context_.key(), refused_bytes_);
+}
+
+void LogTruncator::ReportUsage(std::uint64_t row_bytes) {
+  if (context_.closed()) return;
+  const bool dirty = flushed_ < machine_.facts().applied;
+  const std::uint64_t applied = dirty ? row_bytes + unflushed_bytes_ : 0;
+  const std::uint64_t waiting = applier_.unapplied_bytes() + archive_.unwritten_bytes();
+  context_.env().flush_scheduler().Update(context_.key(),
+                                          {applied + waiting, flushing_ ? 0 : applied});
+}
+
+void LogTruncator::OnApplied(const std::vector<consensus::ChosenDecree>& run) {
+  for (const consensus::ChosenDecree& each : run) {
+    const std::size_t bytes = consensus::SizeOf(each.decree);
+    unflushed_bytes_ += bytes;
+    applied_bytes_ += bytes;
+  }
+}
+
+// The log below the durable rows does not count, because a flush cannot shorten it.
+void LogTruncator::MaybeFlush() {
+  const std::uint64_t limit = context_.env().flush_scheduler().FlushBytes(
+      context_.config().flush_bytes, machine_.facts().data_bytes);
+  const std::uint64_t row_bytes = engine_.UnflushedBytes();
+  if (row_bytes > limit || unflushed_bytes_ > limit) Flush();
+  ReportUsage(row_bytes);
+}
+
+void LogTruncator::Flush() {
+  if (context_.closed() || flushing_ || flushed_ == machine_.facts().applied) return;
+  flushing_ = true;
+  const Slot applied = machine_.facts().applied;
+  const std::size_t bytes = unflushed_bytes_;
+  engine_.Flush(context_.OnWorker([this, applied, bytes](const Status& status) {
+    DECREE_CHECK(flushing_ && bytes <= unflushed_bytes_);
+    flushing_ = false;
+    if (!status && status.error() == Errc::kBusy) {  // too many open files
+      context_.env().executor().RunAt(context_.Now() + kFlushRetryDelay,
+                                      context_.Guard([this] { MaybeFlush(); }));
+      return;
+    }
+    if (!status) return loop_.Fail(status.error());
+    unflushed_bytes_ -= bytes;
+    OnFlushed(applied);
+  }));
+}
+
+void LogTruncator::ReleaseLog() {
+  if (context_.closed()) return;
+  release_log_ = true;
+  if (flushed_ == machine_.facts().applied) return OnFlushed(flushed_);
+  Flush();
+}
+
+void LogTruncator::OnFlushed(Slot applied) {
+  DECREE_CHECK(released_ <= flushed_ && applied <= machine_.facts().applied);
+  flushed_ = std::max(flushed_, applied);
+  if (DECREE_BUG(TRIM_ABOVE_SNAPSHOT)) flushed_ = machine_.facts().applied;
+  TrimLog();
+  if (std::exchange(release_log_, false) && flushed_ > released_) {
+    released_ = flushed_;
+    disk_.log().Trim(context_.key(), flushed_);
+  }
+  MaybeFlush();
+}
+
+// A lagging member pins the log while the node retains at most half of its memory budget. What the
+// receiver of a snapshot needs then moves to the archive, and once that is full it may take the
+// other half. The tail is always kept.
+void LogTruncator::TrimLog() {
+  const Slot tail = TailFrom();
+  const Slot snapshots = std::min(tail, LowestPin().value_or(tail));
+  const std::size_t budget = context_.config().kept_log_bytes;
+  archive_.Trim(snapshots);
+  TrimTo(std::min(snapshots, SlowestMember()));
+  if (context_.env().kept_log().bytes() > budget / 2) {
+    SOMETIMES(log_pin_capped);
+    TrimTo(snapshots);
+    if (!DECREE_BUG(LOG_NOT_ARCHIVED)) ArchiveTo(tail);
+  }
+  if (context_.env().kept_log().bytes() > budget && tail > replica_.trimmed()) {
+    archive_.Abandon("it exceeds its disk budget of " + std::to_string(ArchiveBudget()) + " bytes");
+    TrimTo(tail);
+  }
+  if (!archive_.first()) return;
+  // The files must also go if the shard is never flushed again.
+  archive_timer_.Set(context_.env().executor(), context_.Now() + kArchiveCheckInterval,
+                     [this] { TrimLog(); });
+}
+
+std::optional<Slot> LogTruncator::LowestPin() {
+  return sender_.LowestPin(archive_.first().value_or(replica_.trimmed().Next()), flushed_);
+}
+
+void LogTruncator::ArchiveTo(Slot slot) {
+  const Slot first = replica_.trimmed().Next();
+  if (slot < first) return;
+  const std::size_t bytes = replica_.log_bytes() - replica_.LogBytesAbove(slot);
+  if (archive_.bytes() + bytes > ArchiveBudget()) return;
+  std::vector<consensus::Decree> decrees;
+  for (Slot each = first; each <= slot; each = each.Next()) {
+    std::optional<consensus::ChosenDecree> chosen = replica_.ChosenAt(each);
+    if (chosen) decrees.push_back(std::move(chosen->decree));
+  }
+  DECREE_CHECK(decrees.size() == slot.value - first.value + 1);
+  archive_.Append(first, std::move(decrees));
+  TrimTo(slot);
+}
+
+// Twice the shard's size lets a copy end beside writers that are faster than it. Each archive
+// leaves as much space free as it takes, so that several together cannot fill the disk.
+std::uint64_t LogTruncator::ArchiveBudget() {
+  if (!archive_space_at_ || context_.Now() - *archive_space_at_ >= kArchiveCheckInterval) {
+    archive_space_at_ = context_.Now();
+    const std::uint64_t written = archive_.bytes() - archive_.unwritten_bytes();
+    archive_space_ = (context_.env().space_ledger(disk_)->Available(disk_) + written) / 2;
+  }
+  return std::min(archive_space_,
+                  std::max(context_.config().log_archive_bytes, 2 * machine_.facts().data_bytes));
+}
+
+rebalance::LogStatus LogTruncator::Describe() {
+  if (!LowestPin()) return {.applied_bytes = applied_bytes_};
+  return {applied_bytes_, archive_.bytes() + kept_bytes_,
+          std::max(ArchiveBudget(), context_.config().kept_log_bytes / 2)};
+}
+
+// The disk's log may be trimmed up to the durable rows only if memory still serves the rest, so
+// both are trimmed to the same slot.
+void LogTruncator::TrimTo(Slot slot) {
+  DECREE_CHECK(slot <= flushed_);  // P10
+  if (slot > replica_.trimmed()) {
+    disk_.log().Trim(context_.key(), slot);
+    replica_.Trim(slot);
+  }
+  NoteKept(replica_.log_bytes() - replica_.LogBytesAbove(flushed_));
+}
+
+void LogTruncator::NoteKept(std::size_t bytes) {
+  context_.env().kept_log().Change(kept_bytes_, bytes);
+  kept_bytes_ = bytes;
+}
+
+Slot LogTruncator::TailFrom() const {
+  const std::uint64_t limit =
+      std::min<std::uint64_t>(kTailBytes, context_.config().memory.log_tail_bytes /
+                                              context_.env().flush_scheduler().replicas());
+  Slot from = flushed_;
+  std::size_t bytes = 0;
+  while (from > replica_.trimmed() && flushed_.value - from.value < kTailSlots) {
+    bytes += replica_.LogBytesAt(from);
+    if (bytes > limit) break;
+    from = from.Prev();
+  }
+  return from;
+}
+
+// Only a leader knows the members' progress, and only of those that have reported.
+Slot LogTruncator::SlowestMember() const {
+  Slot slowest = flushed_;
+  for (const auto* members : {&replica_.config().voters, &replica_.config().learners}) {
+    for (const consensus::Member& member : *members) {
+      slowest = std::min(slowest, replica_.DurableChosenOf(member.id).value_or(slowest));
+    }
+  }
+  return slowest;
+}
+
+}  // namespace decree::node

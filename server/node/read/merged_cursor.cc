@@ -1,0 +1,205 @@
+#include "server/node/read/merged_cursor.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "kv/api/shard_ranges.h"
+#include "kv/base/check.h"
+#include "kv/base/mark.h"
+#include "kv/state/own_keys_view.h"
+
+namespace decree::node {
+
+// Each member may refer to those above it.
+struct MergedCursor::Source {
+  const LocalShard* shard = nullptr;  // these two are null for the view of a snapshot
+  LocalShard::Pin state;
+  ShardTime time;
+  store::EmptyRanges empty_ranges;
+  std::unique_ptr<store::RowView> view;
+  std::optional<store::OwnKeysView> own_keys;
+  std::optional<store::SkippingView> skipping;
+  std::unique_ptr<store::RowCursor> cursor;
+  std::string_view key;
+  store::DataRow row;
+};
+
+MergedCursor::MergedCursor(const LocalShards& shards, const KeyRange& range, Instant now)
+    : keys_(RemainingKeys(range)),
+      bounds_(keys_),
+      order_{range.reverse},
+      consistency_(range.consistency),
+      now_(now) {
+  failed_ = !FindSources(shards, range);
+  for (const std::unique_ptr<Source>& source : sources_) {
+    failed_ = failed_ || !Open(*source, range.limit);
+    if (failed_) return;
+    Push(*source);
+  }
+  CheckFirstRow();
+}
+
+MergedCursor::MergedCursor(std::shared_ptr<const PinnedViews> views, const ReadSnapshotId& snapshot,
+                           const KeyRange& range)
+    : keys_(RemainingKeys(range)),
+      bounds_(keys_),
+      order_{range.reverse},
+      consistency_(Consistency::kStale),
+      now_(),
+      views_(std::move(views)) {
+  const std::vector<ShardAtDepth> shards =
+      NamesOneShard(range.prefix)
+          ? std::vector<ShardAtDepth>{{snapshot.ranges.Locate(range.prefix)}}
+          : snapshot.ranges.All();
+  const auto view_of = [&](ShardAtDepth shard) {
+    return FindView(views_.get(), snapshot, shard.id);
+  };
+  failed_ = !std::ranges::all_of(shards, view_of);
+  for (const ShardAtDepth shard : shards) {
+    if (failed_ || bounds_.from >= bounds_.until) return;
+    const PinnedView& pinned = *view_of(shard);
+    Source& source = *sources_.emplace_back(std::make_unique<Source>());
+    source.time = pinned.time;
+    NewCursor(source, *pinned.view, pinned.has_foreign_rows ? &pinned.range : nullptr, range.limit);
+    source.cursor->Seek(start());
+    Push(source);
+  }
+  CheckFirstRow();
+}
+
+MergedCursor::~MergedCursor() = default;
+
+// While a split reaches this node's replicas, their ranges may overlap or leave a gap.
+bool MergedCursor::FindSources(const LocalShards& shards, const KeyRange& range) {
+  DECREE_CHECK(!range.shard);
+  const bool has_tag = NamesOneShard(range.prefix);
+  for (std::uint64_t hash = has_tag ? HashOfKey(range.prefix) : 0;;) {
+    const LocalShard* shard = shards.Locate(hash);
+    LocalShard::Pin state = shard != nullptr ? shard->Read() : nullptr;
+    if (!state || !MayAnswer(*state, {})) return false;
+    const ShardRange owned = shards.RangeOf(*state, hash);
+    if (has_tag ? !owned.Contains(hash) : owned.first() != hash) return false;
+    Source& source = *sources_.emplace_back(std::make_unique<Source>());
+    source.shard = shard;
+    source.state = std::move(state);
+    if (has_tag || owned.last() == UINT64_MAX) return true;
+    hash = owned.last() + 1;
+  }
+}
+
+bool MergedCursor::MayAnswer(const ReadState& state, const ReadFootprint& read) const {
+  return consistency_ == Consistency::kStale || state.MayAnswer(read, now_);
+}
+
+bool MergedCursor::Open(Source& source, std::size_t rows) const {
+  if (bounds_.from >= bounds_.until) return true;
+  const ShardRange owned = source.state->range;
+  for (int attempt = 1;; ++attempt) {
+    NewCursor(source, rows);
+    if (source.state->IsLatest()) break;
+    source.cursor.reset();
+    source.view.reset();
+    source.state = source.shard->Read();
+    if (attempt == kDirectReadAttempts || !source.state || source.state->range != owned)
+      return false;
+  }
+  source.cursor->Seek(start());
+  return true;
+}
+
+void MergedCursor::NewCursor(Source& source, std::size_t rows) const {
+  const ReadState& state = *source.state;
+  source.empty_ranges = state.empty_ranges->CopyAhead(start(), order_.reverse, rows + 2);
+  source.view = state.rows->UnpinnedView();
+  source.time = state.time;
+  NewCursor(source, *source.view, state.has_foreign_rows ? &state.range : nullptr, rows);
+}
+
+// `own` is null if no row is foreign.
+void MergedCursor::NewCursor(Source& source, const store::RowView& rows, const ShardRange* own,
+                             std::size_t page_rows) const {
+  const store::RowView* view = &rows;
+  if (own != nullptr) view = &source.own_keys.emplace(*view, *own, 0);
+  if (!source.empty_ranges.empty()) view = &source.skipping.emplace(*view, source.empty_ranges);
+  source.cursor = view->NewPrefixCursor({.prefix = bounds_.prefix,
+                                         .mode = store::ReadMode::kNonBlocking,
+                                         .fill_cache = page_rows <= store::kShortScanRows,
+                                         .reverse = order_.reverse,
+                                         .until = bounds_.until});
+}
+
+struct MergedCursor::Follows {
+  ScanOrder order;
+  bool operator()(const Source* a, const Source* b) const { return order.Less(b->key, a->key); }
+};
+
+// Does nothing if the source has no further row in the range.
+void MergedCursor::Push(Source& source) {
+  if (!source.cursor) return;
+  if (!source.cursor->Valid()) {
+    failed_ = !source.cursor->status();
+    return;
+  }
+  const std::string_view stored_key = source.cursor->key();
+  if (order_.reverse ? stored_key < bounds_.from : stored_key >= bounds_.until) return;
+  source.key = stored_key.substr(1);
+  const Result<store::DataRow> row = store::ParseDataValue(source.cursor->value());
+  // Each cursor holds its value in memory, so many shards with large values need a bound.
+  constexpr std::size_t kMaxHeldBytes = std::size_t{64} << 20;
+  failed_ = !row || row->value.size() * sources_.size() > kMaxHeldBytes;
+  if (failed_) return;
+  source.row = *row;
+  heap_.push_back(&source);
+  std::ranges::push_heap(heap_, Follows{order_});
+}
+
+void MergedCursor::CheckFirstRow() {
+  if (!Valid()) return;
+  constexpr std::size_t kBytesPerStep = 128;  // which take about as long to read as a step does
+  visited_bytes_ += kBytesPerStep + key().size() + row().value.size();
+  const WallMs expiry = row().expires_at_ms;
+  failed_ = expiry != 0 && !views_ && !MayAnswer(*heap_.front()->state, {.expires_at_ms = expiry});
+}
+
+void MergedCursor::Next() {
+  DECREE_CHECK(Valid());
+  std::ranges::pop_heap(heap_, Follows{order_});
+  Source& source = *heap_.back();
+  heap_.pop_back();
+  source.cursor->Next();
+  Push(source);
+  CheckFirstRow();
+}
+
+std::string_view MergedCursor::key() const { return heap_.front()->key; }
+
+const store::DataRow& MergedCursor::row() const { return heap_.front()->row; }
+
+bool MergedCursor::expired() const {
+  return store::HasExpired(row().expires_at_ms, heap_.front()->time.now);
+}
+
+WallMs MergedCursor::WallExpiry() const {
+  return ToWallTime(row().expires_at_ms, heap_.front()->time.clock_offset_ms);
+}
+
+// Writes beyond the current row cannot change what was read, so they do not count.
+bool MergedCursor::Finish() {
+  if (failed_ || views_) return !failed_;
+  txn::ScanRange covered = keys_;
+  if (Valid() && order_.reverse) covered.start = key();
+  if (Valid() && !order_.reverse) covered.end = std::string(key()) + '\0';
+  for (const std::unique_ptr<Source>& source : sources_) {
+    const ReadState& state = *source->state;
+    if (source->shard->HasSplitSince(state) || !MayAnswer(state, {.range = &covered})) return false;
+  }
+  if (sources_.size() > 1) SOMETIMES(direct_scan_of_several_shards);
+  for (const std::unique_ptr<Source>& source : sources_) {
+    source->shard->CountDirect(*source->state, consistency_, keys_.prefix);
+  }
+  return true;
+}
+
+}  // namespace decree::node

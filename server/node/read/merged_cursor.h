@@ -1,0 +1,68 @@
+// The rows of a range in the order of a scan, merged lazily from the node's replicas. It copies no
+// row and never waits for the disk. Each shard is read from one view.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "kv/routing/key_scan.h"
+#include "kv/state/kv_reads.h"
+#include "kv/state/kv_rows.h"
+#include "server/node/context/local_shards.h"
+#include "server/node/context/pinned_view.h"
+
+namespace decree::node {
+
+// How often a direct read tries to see a shard between two of its writes.
+inline constexpr int kDirectReadAttempts = 3;
+
+class MergedCursor {
+ public:
+  // Starts at the first row. `now` must not be earlier than the client's call.
+  MergedCursor(const LocalShards& shards, const KeyRange& range, Instant now);
+  // The same for the views of a snapshot, which may be null.
+  MergedCursor(std::shared_ptr<const PinnedViews> views, const ReadSnapshotId& snapshot,
+               const KeyRange& range);
+  ~MergedCursor();
+
+  bool Valid() const { return !failed_ && !heap_.empty(); }
+  void Next();
+  std::string_view key() const;
+  const store::DataRow& row() const;
+  bool expired() const;
+  WallMs WallExpiry() const;
+  std::size_t visited_bytes() const { return visited_bytes_; }
+
+  // Call it once. False: the rows so far, and whether there are more, must not be used.
+  bool Finish();
+
+ private:
+  struct Source;
+  struct Follows;
+
+  bool FindSources(const LocalShards& shards, const KeyRange& range);
+  bool Open(Source& source, std::size_t rows) const;
+  void NewCursor(Source& source, std::size_t rows) const;
+  void NewCursor(Source& source, const store::RowView& rows, const ShardRange* own,
+                 std::size_t page_rows) const;
+  const std::string& start() const { return order_.reverse ? bounds_.until : bounds_.from; }
+  bool MayAnswer(const ReadState& state, const ReadFootprint& read) const;
+  void Push(Source& source);
+  void CheckFirstRow();
+
+  const txn::ScanRange keys_;
+  const store::StoredBounds bounds_;
+  const ScanOrder order_;
+  const Consistency consistency_;
+  const Instant now_;
+  const std::shared_ptr<const PinnedViews> views_;  // of a snapshot
+  std::vector<std::unique_ptr<Source>> sources_;
+  std::vector<Source*> heap_;  // of those that are at a row
+  std::size_t visited_bytes_ = 0;
+  bool failed_ = false;
+};
+
+}  // namespace decree::node

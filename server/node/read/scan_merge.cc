@@ -1,0 +1,80 @@
+#include "server/node/read/scan_merge.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "kv/base/bug.h"
+#include "kv/base/check.h"
+#include "kv/base/mark.h"
+
+namespace decree::node {
+namespace {
+
+auto ByLastKey(const std::vector<ShardPage>& pages, ScanOrder order) {
+  return [&pages, order](std::size_t a, std::size_t b) {
+    return order.Less(pages[a].rows.back().key, pages[b].rows.back().key);
+  };
+}
+
+}  // namespace
+
+ScanMerge::ScanMerge(const ScanShardsRequest& request)
+    : order_{request.reverse},
+      max_rows_(request.max_rows),
+      max_bytes_(request.max_bytes),
+      end_(request.reverse ? request.start : request.end),
+      pages_(request.shards.size()),
+      reads_(request.shards.size()) {
+  DECREE_CHECK(max_rows_ > 0);
+}
+
+// The first row always stays, so every request makes progress.
+void ScanMerge::Add(std::size_t index, ShardPage page) {
+  DECREE_CHECK(pages_[index].rows.empty());
+  ++reads_[index];
+  rows_ += page.rows.size();
+  for (const ScanRow& row : page.rows) bytes_ += ScanBytes(row);
+  pages_[index] = std::move(page);
+  if (pages_[index].rows.empty()) return;
+  heap_.push_back(index);
+  std::push_heap(heap_.begin(), heap_.end(), ByLastKey(pages_, order_));
+  while (rows_ > max_rows_ || bytes_ - ScanBytes(Last()) > max_bytes_) DropLast();
+  const bool full = rows_ == max_rows_ || bytes_ > max_bytes_;
+  if (full && order_.KeyPrecedes(Last().key, end_)) end_ = order_.PositionOf(Last().key);
+}
+
+void ScanMerge::DropLast() {
+  SOMETIMES(scan_merge_drops_a_row);
+  std::pop_heap(heap_.begin(), heap_.end(), ByLastKey(pages_, order_));
+  ShardPage& page = pages_[heap_.back()];
+  --rows_;
+  bytes_ -= ScanBytes(page.rows.back());
+  if (!DECREE_BUG(SCAN_SKIPS_DROPPED_ROWS)) {
+    page.next = order_.PositionOf(std::move(page.rows.back().key));
+  }
+  page.rows.pop_back();
+  if (page.rows.empty()) return heap_.pop_back();
+  std::push_heap(heap_.begin(), heap_.end(), ByLastKey(pages_, order_));
+}
+
+std::optional<std::size_t> ScanMerge::NextToReread() const {
+  std::optional<std::size_t> first;
+  std::string_view first_next;
+  for (std::size_t i = 0; i < pages_.size(); ++i) {
+    const ShardPage& page = pages_[i];
+    if (!page.rows.empty() || !page.next || !order_.Precedes(*page.next, end_)) continue;
+    if (reads_[i] > 1 || (first && !order_.Less(*page.next, first_next))) continue;
+    first = i;
+    first_next = *page.next;
+  }
+  return first;
+}
+
+ScanShardsResult ScanMerge::TakeResult() {
+  ScanShardsResult result{std::move(pages_)};
+  result.PackExpiries();
+  for (const ShardPage& page : result.pages) result.sum->Add(page.sum);
+  return result;
+}
+
+}  // namespace decree::node

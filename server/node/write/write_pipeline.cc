@@ -1,0 +1,157 @@
+#include "server/node/write/write_pipeline.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "kv/api/limits.h"
+#include "kv/api/payload.h"
+#include "kv/base/bug.h"
+#include "kv/base/check.h"
+#include "kv/base/mark.h"
+
+namespace decree::node {
+namespace {
+
+std::size_t CountExpiringPuts(const CommandView& command) {
+  std::size_t puts = command.ttl_ms != 0 ? 1 : 0;
+  for (const BatchOpView& op : command.ops) puts += op.ttl_ms != 0 ? 1 : 0;
+  return puts;
+}
+
+// A touch is a small command that may write a large value. One on disk counts as the average.
+std::size_t TouchedBytes(const CommandView& command, const store::KvMachine& machine) {
+  std::size_t bytes = 0;
+  for (const BatchOpView& op : command.ops) {
+    bytes += txn::RangeCost(op);
+    if (!RewritesOldValue(op.kind)) continue;
+    const Result<RowHead> head = machine.TryHead(op.key);
+    const store::MachineFacts& facts = machine.facts();
+    bytes += head ? head->value_bytes : facts.data_bytes / std::max<std::uint64_t>(facts.keys, 1);
+  }
+  return std::min(bytes, kMaxBatchReadBytes);
+}
+
+}  // namespace
+
+WritePipeline::WritePipeline(ReplicaHost& host, Proposer& proposer, store::KvMachine& kv,
+                             TombstoneTracker& tombstones)
+    : host_(host),
+      context_(host.context()),
+      proposer_(proposer),
+      kv_(kv),
+      ranges_(context_, kv, tombstones,
+              [this](PendingWrite&& write) {
+                if (!RefusesPrepare(write)) proposer_.Push(std::move(write));
+              }),
+      hints_(context_, host.rows(), kv, ranges_, [&host] { host.Mark(); }),
+      purges_(context_.env().purge_budget()),
+      watch_clock_(context_, host.replica(), kv, host.clock()),
+      depth_(context_.depth()) {}
+
+void WritePipeline::Write(PendingWrite&& write) {
+  if (!proposer_.CheckLeader(write)) return;
+  if (write.reply.depth && *write.reply.depth < depth_) {
+    return write.reply.Send(context_.SplitRefusal());
+  }
+  if (RefusesPrepare(write) || !proposer_.CheckCapacity(write)) return;
+  if (DECREE_BUG(CAS_AT_PROPOSE)) {
+    Command command = *Decode<Command>(write.command.bytes());
+    const auto now = kv_.Read({command.key, Consistency::kStale});
+    if (now && now->version == command.condition.version) command.condition = {};
+    write.command = EncodedCommand(command);
+  }
+  write.touched_bytes = TouchedBytes(*write.command, kv_);
+  proposer_.Push(std::move(write));
+}
+
+void WritePipeline::SetHold(WriteHold hold) {
+  if (std::exchange(hold_, hold) == WriteHold::kAll) host_.Mark();
+}
+
+// If a Prepare waited, its transaction would keep its intents in other shards, and those would
+// never become free. So it gets the answer that a fence gives, and its attempt aborts.
+bool WritePipeline::RefusesPrepare(const PendingWrite& write) const {
+  if (hold_ == WriteHold::kNone || !txn::PreparesAWrite(*write.command)) return false;
+  const Result<txn::Step> step = Decode<txn::Step>(write.command->value);
+  if (!step || kv_.transactions().locks().Find(std::get<txn::Prepare>(*step).attempt.id)) {
+    return false;
+  }
+  SOMETIMES(prepare_refused_for_a_snapshot);
+  RpcResponse response = context_.AnswerFrame();
+  response.body = Encode(FailedResult(Errc::kBusy, "a snapshot is being taken; retry later"));
+  write.reply.Send(std::move(response));
+  return true;
+}
+
+bool WritePipeline::CheckStall() {
+  if (!context_.is_leader() || !proposer_.HasWaiting()) waits_for_memory_since_.reset();
+  return proposer_.CheckStall(waits_for_memory_since_);
+}
+
+bool WritePipeline::ProposeBatch() {
+  if (hold_ == WriteHold::kAll || !proposer_.IsReady()) return false;
+  const bool with_hints =
+      context_.env().format_level() >= kFormatLevel2 || DECREE_BUG(HINTS_SENT_AT_LEVEL_1);
+  const std::size_t limit = proposer_.BatchLimit();
+  const bool for_writes = proposer_.HasWaiting();  // Collect may take them all out
+  const std::size_t ready =
+      with_hints ? std::min(hints_.Collect(proposer_.queue(), limit), limit) : limit;
+  if ((ready == 0 && for_writes) || !proposer_.HasFreeSlot() || !HasMemoryForBatch()) return false;
+  const std::optional<std::size_t> proposed =
+      proposer_.Propose(ready, [this, with_hints](std::size_t commands, WallMs time_ms) {
+        return HeaderOf(commands, time_ms, with_hints);
+      });
+  if (proposed && with_hints) hints_.Pop(*proposed);
+  return proposed.has_value();
+}
+
+std::optional<PayloadHeader> WritePipeline::HeaderOf(std::size_t commands, WallMs time_ms,
+                                                     bool with_hints) {
+  const std::optional<std::int64_t> offset = clock().NewOffset();
+  if (!with_hints && !offset) return std::nullopt;
+  PayloadHeader header = with_hints ? hints_.Header(commands, time_ms) : PayloadHeader();
+  header.clock_offset_ms = offset;
+  header.hashed =
+      context_.env().format_level() >= kFormatLevel3 || DECREE_BUG(HASH_BEGUN_AT_LEVEL_2);
+  header.watch = watch_clock_.Stamp(time_ms);
+  if (header.hashed && context_.env().format_level() >= kFormatLevel4 && !kv_.facts().limits) {
+    *header.root_depth = context_.env().root_depth();
+  }
+  header.level_5 = header.hashed && context_.env().format_level() >= kFormatLevel5;
+  header.level_6 = header.level_5 && context_.env().format_level() >= kFormatLevel6;
+  if (kv_.HasExpiredKeys(time_ms)) {
+    std::size_t expiring = 0;
+    for (std::size_t i = 0; i < commands; ++i)
+      expiring += CountExpiringPuts(*proposer_.queue().At(i));
+    header.purge_limit = purges_.LimitFor(expiring, context_.Now());
+  }
+  return header;
+}
+
+void WritePipeline::Refuse(const RpcResponse& answer) {
+  hints_.Clear();
+  proposer_.Refuse(answer);
+  ranges_.FailAll(answer);
+}
+
+// After a refusal, the scheduler marks the host when memory is free.
+bool WritePipeline::HasMemoryForBatch() {
+  if (context_.env().flush_scheduler().AdmitProposal(context_.key(),
+                                                     proposer_.queue().NextBatchBytes())) {
+    waits_for_memory_since_.reset();
+    return true;
+  }
+  if (!waits_for_memory_since_) waits_for_memory_since_ = context_.Now();
+  return false;
+}
+
+// X2. A Split ends its epoch, and a leader proposes only after it has applied all earlier epochs.
+// So a write that passes this check is applied at the depth that it is meant for.
+void WritePipeline::RefuseAfterSplit() {
+  const Depth depth = context_.depth();
+  if (std::exchange(depth_, depth) != depth && !DECREE_BUG(HELD_WRITES_OUTLIVE_A_SPLIT)) {
+    Refuse(context_.SplitRefusal());
+  }
+}
+
+}  // namespace decree::node

@@ -1,0 +1,69 @@
+// What a key-value shard adds to its Proposer: the hints and the header of each batch, the wait for
+// memory, the expiry of keys, and the pause for a read snapshot.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "kv/state/state_machine.h"
+#include "server/node/context/purge_budget.h"
+#include "server/node/write/hint_collector.h"
+#include "server/node/write/proposer.h"
+#include "server/node/write/watch_clock.h"
+
+namespace decree::node {
+
+// What a leader holds back while a read snapshot is taken.
+enum class WriteHold : std::uint8_t { kNone, kPrepares, kAll };
+
+class WritePipeline {
+ public:
+  WritePipeline(ReplicaHost& host, Proposer& proposer, store::KvMachine& kv,
+                TombstoneTracker& tombstones);
+  WritePipeline(const WritePipeline&) = delete;
+  WritePipeline& operator=(const WritePipeline&) = delete;
+
+  void Write(PendingWrite&& write);
+  // Proposes one batch of waiting writes. False: they go out when a slot is chosen, their hints are
+  // read or leadership settles.
+  bool ProposeBatch();
+  void RefuseAfterSplit();
+  // Answers the writes that were not proposed.
+  void Refuse(const RpcResponse& answer);
+  bool CheckStall();  // as in Proposer
+  std::uint64_t operations() const { return proposer_.operations(); }
+
+  // ---- read snapshots ----
+  void SetHold(WriteHold hold);
+  WriteHold hold() const { return hold_; }
+  bool PreparesAWrite() const { return proposer_.queue().PreparesAWrite(); }
+
+  // ---- replicated time ----
+  LeaderClock& clock() { return host_.clock(); }
+  WatchClock& watch_clock() { return watch_clock_; }
+  // Keys and sessions expire when an applied batch carries a later time. The first returns when the
+  // second should be asked, and the second whether a batch is due even without a write.
+  Instant ScheduleExpiry() { return proposer_.ScheduleTime(IdleExpiry(), purges_.next_at()); }
+  bool IsExpiryDue() { return proposer_.IsTimeDue(IdleExpiry()); }
+
+ private:
+  bool RefusesPrepare(const PendingWrite& write) const;
+  std::optional<PayloadHeader> HeaderOf(std::size_t commands, WallMs time_ms, bool with_hints);
+  bool HasMemoryForBatch();
+  WallMs IdleExpiry() const { return proposer_.IsIdle() ? kv_.NextExpiry() : 0; }
+
+  ReplicaHost& host_;
+  const ReplicaContext& context_;
+  Proposer& proposer_;
+  store::KvMachine& kv_;
+
+  RangeReader ranges_;
+  HintCollector hints_;
+  PurgePacer purges_;
+  WatchClock watch_clock_;
+  Depth depth_;  // that all waiting writes are meant for
+  std::optional<Instant> waits_for_memory_since_;
+  WriteHold hold_ = WriteHold::kNone;
+};
+
+}  // namespace decree::node
