@@ -202,6 +202,7 @@ void RequestDispatcher::Handle(const RpcRequest& request, RpcReply&& reply) {
   if constexpr (kMethod == Method::kBackupSlot) {
     replica->ReadSlot(std::move(reply));
   } else if constexpr (kMethod == Method::kScanShards) {
+    if (request.shard == kPlacementShard) return reply(replica->context().Refusal());
     services_.scans.Handle(request, std::move(reply));
   } else if (auto body = DecodeRequest<kMethod>(request); !body) {
     if constexpr (kMethod == Method::kReplicaStatus) {
