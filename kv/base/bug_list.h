@@ -257,7 +257,7 @@
       "a child counts its versions from 0 (X13)")                                                 \
   BUG(SWEEP_LEAVES_EXPIRY_ROW, "split", "kv/state/kv_apply.cc",                                   \
       "the sweep leaves a key's expiry row (X12)")                                                \
-  BUG(SCAN_SHOWS_FOREIGN_KEYS, "split", "server/node/read/read_executor.cc",                      \
+  BUG(SCAN_SHOWS_FOREIGN_KEYS, "split", "server/node/read/row_source.cc",                         \
       "a scan returns keys of the other half (X11)")                                              \
   BUG(RESULTS_MERGED_BY_NEW_RANGES, "split", "kv/txn/coordinator.cc",                             \
       "a recorded commit is matched to the shards of after a split (X19)")                        \
@@ -272,9 +272,9 @@
       "a watch starts in the child from now (X17)")                                               \
   BUG(TWINS_DESTROYED_FIRST, "split", "rebalance/move/split.cc",                                  \
       "a rollback destroys the twins before RemoveLearner is chosen (X9)")                        \
-  BUG(HELD_WRITES_OUTLIVE_A_SPLIT, "split", "server/node/write/write_pipeline.cc",                \
+  BUG(HELD_WRITES_OUTLIVE_A_SPLIT, "split", "server/node/worker/kv_shard.cc",                     \
       "writes that were held for a Split are proposed after it (X2)")                             \
-  BUG(HELD_READS_OUTLIVE_A_SPLIT, "split", "server/node/read/read_queue.cc",                      \
+  BUG(HELD_READS_OUTLIVE_A_SPLIT, "split", "server/node/worker/kv_shard.cc",                      \
       "reads that were held for a Split are served after it (X11)")                               \
   BUG(SPLIT_IGNORES_INTENTS, "split", "server/node/group/membership_changer.cc",                  \
       "a Split is proposed while a transaction holds locks (X5)")                                 \
@@ -407,7 +407,7 @@
       "a backup overlooks a fence that expired and was set again")                                \
   BUG(HOLDER_COUNTS_FROM_ANSWER, "test", "client/src/lock_holder.cc",                             \
       "a lock's holder counts a renewal from its response")                                       \
-  BUG(POLL_SURVIVES_SPLIT, "test", "server/node/watch/watch_service.cc",                          \
+  BUG(POLL_SURVIVES_SPLIT, "test", "server/node/worker/kv_shard.cc",                              \
       "a poll that waits while its shard splits is answered by one half (X17)")                   \
   BUG(RANGE_LOCK_NOT_TAKEN, "transaction", "kv/txn/lock_table.cc",                                \
       "a prepare does not lock the range that it has checked (T15)")                              \

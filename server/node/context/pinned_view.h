@@ -9,6 +9,7 @@
 #include "kv/base/ids.h"
 #include "kv/base/shard_range.h"
 #include "kv/engine/pending_rows.h"
+#include "server/node/common/disk_health.h"
 
 namespace decree::node {
 
@@ -21,11 +22,13 @@ struct PinnedView {
   store::RowLayers layers;  // of `view`, to count their memory
   std::unique_ptr<store::RowView> view;
 
+  DiskHealth* disk_health = nullptr;
   NodeId node;
   ShardId shard;
   ShardRange range;
   bool has_foreign_rows = false;
   ShardTime time;
+  std::uint64_t last_version = 0;
 };
 
 using PinnedViews = std::map<ShardId, std::shared_ptr<const PinnedView>>;

@@ -147,7 +147,6 @@ void Applier::ApplyRun(const std::vector<consensus::ChosenDecree>& run) {
   const Result<std::vector<store::AppliedSlot>> results = machine_.Apply(run);
   if (!results) return loop_.Fail(results.error());
   DECREE_CHECK(results->size() == run.size() && machine_.facts().applied == run.back().slot);
-  service_.OnRowsChanged();
   const AppliedRun applied{run, *results, machine_, engine_};
   if (HostWatch* watch = context_.config().watch) watch->Applied(context_.key(), applied);
   const Instant ended = context_.Now();

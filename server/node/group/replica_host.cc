@@ -313,7 +313,6 @@ void ReplicaHost::OnAppliedSlotAdvanced() {
   service_.OnAppliedSlotAdvanced();
   rows_->SetLimit(PendingTableBytes(env()));
   log_.MaybeFlush();
-  service_.OnFlushChecked();
 }
 
 // ---- transfers ----
@@ -378,13 +377,13 @@ void ReplicaHost::Close() {
   if (closed()) return;
   context_.Close();
   timer_.Cancel();
+  service_.Close();
+  DECREE_CHECK(!service_.HasWaitingWrites());
   applier_.Close();
   receiver_.Close();
   digests_.Close();
   log_.Close();
   sender_.Close();
-  service_.Close();
-  DECREE_CHECK(!service_.HasWaitingWrites());
   membership_.Close(ClosingAnswer(Errc::kOutcomeUnknown));
 }
 

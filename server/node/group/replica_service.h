@@ -39,11 +39,9 @@ class ReplicaService {
   // Starts the reads from disk that applying the decree would otherwise wait for, and returns their
   // number. Each must end in ReplicaHost::OnPrefetched, in a later task.
   virtual std::size_t Prefetch(const consensus::ChosenDecree& /*chosen*/) { return 0; }
-  virtual void OnRowsChanged() {}
   // The rows are as of the last slot of `run`, but the replica has not been told yet.
   virtual void OnApplied(const AppliedRun& run, Instant started, Instant ended) = 0;
   virtual void OnAppliedSlotAdvanced() = 0;
-  virtual void OnFlushChecked() {}
 
   // ---- other events ----
   // The replica's role or leader has changed, or the wait for an election has ended.

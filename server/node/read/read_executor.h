@@ -1,5 +1,6 @@
-// Runs a replica's client reads once they are allowed: on the worker if the data is in memory, and
-// otherwise on the disk's read threads. Either way a read sees at least the state at its call.
+// Runs clients' reads once they are allowed: on the worker if the data is in memory, and otherwise
+// on the disk's read threads. Either way a read sees at least the state of its RowSource at the
+// call, and gets exactly one response, on the worker.
 #pragma once
 
 #include <cstdint>
@@ -10,11 +11,10 @@
 #include <string>
 
 #include "kv/api/read_many.h"
-#include "kv/engine/pending_rows.h"
+#include "kv/base/scope.h"
 #include "kv/state/kv_reads.h"
-#include "kv/state/state_machine.h"
-#include "server/node/context/replica_context.h"
-#include "server/node/context/tombstone_tracker.h"
+#include "server/node/context/host_env.h"
+#include "server/node/read/row_source.h"
 
 namespace decree::node {
 
@@ -34,11 +34,6 @@ struct ShardScan {
   std::shared_ptr<ShardPage> page;
 };
 
-// Fills in the scan's page, and returns an empty body. `cut` is a copy of the scan's.
-Result<std::string> ReadPart(const store::RowView& view, const ShardScan& scan,
-                             std::string_view cut, ShardTime time, const ShardRange& range,
-                             store::ReadMode mode);
-
 // A read that looks at the replica itself, such as the pin of a view.
 struct ReplicaRead {
   std::optional<std::string> prefix;  // of the keys whose locks it waits for
@@ -47,48 +42,54 @@ struct ReplicaRead {
 
 class ReadExecutor {
  public:
-  ReadExecutor(const ReplicaContext& context, store::PendingRows& engine,
-               const store::KvMachine& kv, TombstoneTracker& tombstones)
-      : context_(context), engine_(engine), tombstones_(tombstones), kv_(kv) {}
+  using Body = Result<std::string>;  // an encoded result
+  using Respond = std::function<RpcResponse(Body)>;
+
+  // All sources that it is given must be on that disk.
+  ReadExecutor(HostEnv& env, DiskHealth& disk, Respond respond)
+      : env_(env), disk_(disk), respond_(std::move(respond)) {}
   ReadExecutor(const ReadExecutor&) = delete;
   ReadExecutor& operator=(const ReadExecutor&) = delete;
 
   // Empty if the row is not in memory, or cannot be read. The caller then submits the request.
-  std::optional<Result<ReadResult>> TryRead(const ReadRequest& request);
-  void Execute(const ReadRequest& request, RpcReply&& reply);
-  void Execute(const ReadManyRequest& request, RpcReply&& reply);
-  void Execute(const txn::ReadBatch& request, RpcReply&& reply);
-  void Execute(const ScanRequest& request, RpcReply&& reply);
-  void Execute(const ShardScan& scan, RpcReply&& reply);  // the response has no body
-  static void Execute(const ReplicaRead& read, RpcReply&& reply) { read.run(std::move(reply)); }
-  // Answers the reads that are still in the background.
-  void Close(const RpcResponse& answer);
-  std::uint32_t UsagePercent() const;  // of the limit on reads in the background
+  std::optional<Result<ReadResult>> TryRead(const RowSource& rows, const ReadRequest& request);
+  void Execute(const RowSource& rows, const ReadRequest& request, RpcReply&& reply);
+  void Execute(const RowSource& rows, const ReadManyRequest& request, RpcReply&& reply);
+  void Execute(const RowSource& rows, const txn::ReadBatch& request, RpcReply&& reply);
+  void Execute(const RowSource& rows, const ScanRequest& request, RpcReply&& reply);
+  // The response has no body.
+  void Execute(const RowSource& rows, const ShardScan& scan, RpcReply&& reply);
+  static void Execute(const RowSource& /*rows*/, const ReplicaRead& read, RpcReply&& reply) {
+    read.run(std::move(reply));
+  }
+
+  // Answers the reads that are in the background. What they find is then dropped.
+  void Refuse(const RpcResponse& answer);
+  bool HasWaiting() const { return !pending_.empty(); }
+  std::size_t pending() const { return pending_.size(); }
 
  private:
-  using Body = Result<std::string>;  // an encoded result
   struct Pending {
     RpcReply reply;
+    ShardId shard;
     Instant started;
-    Depth depth = 0;
   };
 
   // `read` takes a view and a ReadMode. It is repeated on a read thread if it would block.
   template <class Read>
-  void Scan(std::string_view prefix, Read read, RpcReply&& reply);
-  void Answer(Body body, const RpcReply& reply) const;
+  void Scan(const RowSource& rows, std::string_view prefix, Read read, RpcReply&& reply);
   // Keeps the reply and returns what completes it from any thread. Empty if the read was refused.
-  std::function<void(Body)> Defer(RpcReply&& reply);
+  std::function<void(Body)> Defer(const RowSource& rows, RpcReply&& reply);
   void Finish(std::uint64_t id, Body body);
 
-  const ReplicaContext& context_;
-  store::PendingRows& engine_;
-  TombstoneTracker& tombstones_;
-  const store::KvMachine& kv_;
+  HostEnv& env_;
+  DiskHealth& disk_;
+  const Respond respond_;
 
   std::map<std::uint64_t, Pending> pending_;
   std::uint64_t last_id_ = 0;
   std::string missed_key_;  // that TryRead last failed to find in memory; no key is empty
+  Scope scope_;
 };
 
 }  // namespace decree::node

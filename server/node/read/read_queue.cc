@@ -47,15 +47,6 @@ txn::AccessSet ReadSetOf(const ReplicaRead& read) {
 
 }  // namespace
 
-template <class Run>
-ReadQueue::Query ReadQueue::UnlessSplit(Run run) const {
-  return [this, depth = kv_.facts().split.range.depth, run = std::move(run)](RpcReply&& to) {
-    const bool has_split = kv_.facts().split.range.depth != depth;
-    if (has_split && !DECREE_BUG(HELD_READS_OUTLIVE_A_SPLIT)) return to(context_.SplitRefusal());
-    run(std::move(to));
-  };
-}
-
 bool ReadQueue::IsCurrent(Instant arrived) {
   const WallMs first_expiry = kv_.FirstExpiry();
   if (first_expiry == store::kNoExpiry || DECREE_BUG(READ_BY_OLD_TIME)) return true;
@@ -89,19 +80,18 @@ void ReadQueue::ExecuteWhenReady(const Request& request, RpcReply&& reply, Durat
     auto read = [this, request, timeout, arrived](RpcReply&& to) {
       ExecuteWhenReady(request, std::move(to), timeout, arrived);
     };
-    awaiting_time_.push_back({nullptr, std::move(reply), arrived});
-    awaiting_time_.back().query = UnlessSplit(std::move(read));
+    awaiting_time_.push_back({std::move(read), std::move(reply), arrived});
     return loop_.Mark();
   }
-  if (locks_.idle()) return executor_.Execute(request, std::move(reply));
+  if (locks_.idle()) return executor_.Execute(rows_, request, std::move(reply));
   txn::AccessSet access = ReadSetOf(request);
-  if (!locks_.BlocksRead(access)) return executor_.Execute(request, std::move(reply));
+  if (!locks_.BlocksRead(access)) return executor_.Execute(rows_, request, std::move(reply));
   // The commit that frees the lock may have been stamped before a pause.
   auto read = [this, request, timeout, arrived](RpcReply&& to) {
-    if (IsCurrentFor(request, arrived)) return executor_.Execute(request, std::move(to));
+    if (IsCurrentFor(request, arrived)) return executor_.Execute(rows_, request, std::move(to));
     ExecuteWhenReady(request, std::move(to), timeout, arrived);
   };
-  locks_.WaitToRead(std::move(access), timeout, UnlessSplit(std::move(read)), std::move(reply));
+  locks_.WaitToRead(std::move(access), timeout, std::move(read), std::move(reply));
 }
 
 bool ReadQueue::ResumeCurrent() {
@@ -124,17 +114,17 @@ template <class Request>
 void ReadQueue::Submit(Consistency consistency, Request&& request, RpcReply&& reply,
                        Duration timeout) {
   if (consistency != Consistency::kLinearizable && replica_.config().epoch) {
-    return executor_.Execute(request, std::move(reply));
+    return executor_.Execute(rows_, request, std::move(reply));
   }
   const Instant now = context_.Now();
   if (MayAnswer(request, now)) {
     CountLeasedRead();
-    return executor_.Execute(request, std::move(reply));
+    return executor_.Execute(rows_, request, std::move(reply));
   }
   auto query = [this, timeout, now, request = std::forward<Request>(request)](RpcReply&& to) {
     ExecuteWhenReady(request, std::move(to), timeout, now);
   };
-  Enqueue(UnlessSplit(std::move(query)), std::move(reply));
+  Enqueue(std::move(query), std::move(reply));
 }
 
 template <class Request>
@@ -166,7 +156,7 @@ void ReadQueue::Count(std::string_view key) {
 std::optional<Result<ReadResult>> ReadQueue::TryRead(const ReadRequest& request) {
   membership_.OnRequest(request.key);
   if (!MayAnswer(request, context_.Now()) || !Owns(state_.range, request.key)) return std::nullopt;
-  std::optional<Result<ReadResult>> result = executor_.TryRead(request);
+  std::optional<Result<ReadResult>> result = executor_.TryRead(rows_, request);
   if (!result) return result;
   Count(request.key);
   CountLeasedRead();
@@ -218,7 +208,7 @@ void ReadQueue::Read(ReplicaRead&& read, RpcReply&& reply) {
 
 void ReadQueue::AfterBarrier(Query query, RpcReply&& reply) {
   if (context_.closed()) return reply(context_.Refusal());
-  Enqueue(UnlessSplit(std::move(query)), std::move(reply));
+  Enqueue(std::move(query), std::move(reply));
 }
 
 void ReadQueue::ReadSlot(RpcReply&& reply) {
@@ -285,16 +275,17 @@ void ReadQueue::Execute(bool allowed, const Query& query, RpcReply&& reply) cons
   query(std::move(reply));
 }
 
-void ReadQueue::Close(const RpcResponse& answer) {
-  DECREE_CHECK(context_.closed());  // so a reply cannot add a read during these loops
-  for (const PendingRead& read : waiting_) read.reply(answer);
+void ReadQueue::Refuse(const RpcResponse& answer) {
+  for (const PendingRead& read : std::exchange(waiting_, {})) read.reply(answer);
   for (const PendingRead& read : std::exchange(held_, {})) read.reply(answer);
   for (const PendingRead& read : std::exchange(awaiting_time_, {})) read.reply(answer);
-  for (const auto& [id, reads] : rounds_) {
+  for (const auto& [id, reads] : std::exchange(rounds_, {})) {
     for (const PendingRead& read : reads) read.reply(answer);
   }
-  waiting_.clear();
-  rounds_.clear();
+}
+
+bool ReadQueue::HasWaiting() const {
+  return !waiting_.empty() || !held_.empty() || !awaiting_time_.empty() || !rounds_.empty();
 }
 
 }  // namespace decree::node

@@ -22,8 +22,8 @@ namespace decree::node {
 
 class ReadQueue {
  public:
-  ReadQueue(ReplicaHost& host, const store::KvMachine& kv, LockQueue& locks, ReadExecutor& executor,
-            const ReadState& state)
+  ReadQueue(ReplicaHost& host, const store::KvMachine& kv, LockQueue& locks, const LiveRows& rows,
+            ReadExecutor& executor, const ReadState& state)
       : context_(host.context()),
         loop_(host),
         replica_(host.replica()),
@@ -31,6 +31,7 @@ class ReadQueue {
         membership_(host.membership()),
         kv_(kv),
         locks_(locks),
+        rows_(rows),
         executor_(executor),
         state_(state) {}
   ReadQueue(const ReadQueue&) = delete;
@@ -58,7 +59,9 @@ class ReadQueue {
   // Runs the reads for which replicated time has become current. True: others need a new batch.
   bool ResumeCurrent();
 
-  void Close(const RpcResponse& answer);
+  void Refuse(
+      const RpcResponse& answer);  // the reads that have not gone on to a lock or to the disk
+  bool HasWaiting() const;
   std::uint64_t operations() const { return operations_; }
 
  private:
@@ -80,9 +83,6 @@ class ReadQueue {
   template <class Request>
   bool IsCurrentFor(const Request& request, Instant arrived);
   void Enqueue(Query query, RpcReply&& reply);
-  // The query, refused if the shard splits before it runs.
-  template <class Run>
-  Query UnlessSplit(Run run) const;
   template <class Request>
   bool MayAnswer(const Request& request, Instant now) const;
   template <class Request>
@@ -98,6 +98,7 @@ class ReadQueue {
   MembershipChanger& membership_;
   const store::KvMachine& kv_;
   LockQueue& locks_;
+  const LiveRows& rows_;
   ReadExecutor& executor_;
   const ReadState& state_;
 

@@ -1,28 +1,6 @@
 #include "server/node/read/view_reader.h"
 
-#include <utility>
-
-#include "kv/base/mark.h"
-#include "kv/state/kv_rows.h"
-#include "kv/state/own_keys_view.h"
-
 namespace decree::node {
-namespace {
-
-constexpr std::size_t kMaxPendingViewReads = 4096;
-
-template <class T>
-Result<std::string> Encoded(const Result<T>& result) {
-  if (!result) return result.error();
-  return Encode(*result);
-}
-
-store::StoredRow GetPinnedRow(const PinnedView& pinned, std::string_view key,
-                              store::ReadMode mode) {
-  return mode == store::ReadMode::kBlocking ? pinned.view->Get(key) : pinned.view->TryGet(key);
-}
-
-}  // namespace
 
 std::shared_ptr<const PinnedView> ViewReader::Find(std::uint64_t snapshot, ShardId shard,
                                                    const RpcReply& reply) {
@@ -34,54 +12,9 @@ std::shared_ptr<const PinnedView> ViewReader::Find(std::uint64_t snapshot, Shard
   return nullptr;
 }
 
-void ViewReader::Execute(std::shared_ptr<const PinnedView> view, const ReadRequest& request,
-                         RpcReply reply) {
-  auto read = [key = store::DataKey(request.key)](const PinnedView& pinned, store::ReadMode mode) {
-    return Encoded(store::ToReadResult(GetPinnedRow(pinned, key, mode), pinned.time));
-  };
-  Run(std::move(view), std::move(read), std::move(reply));
-}
-
-void ViewReader::Execute(std::shared_ptr<const PinnedView> view, const ReadManyRequest& request,
-                         RpcReply reply) {
-  auto read = [request](const PinnedView& pinned, store::ReadMode mode) {
-    const auto get = [&](std::string_view key) { return GetPinnedRow(pinned, key, mode); };
-    return Encoded(store::ReadKeys(get, request, pinned.time));
-  };
-  Run(std::move(view), std::move(read), std::move(reply));
-}
-
-void ViewReader::Execute(std::shared_ptr<const PinnedView> view, const ShardScan& scan,
-                         RpcReply reply) {
-  auto read = [scan, cut = *scan.cut](const PinnedView& pinned, store::ReadMode mode) {
-    const ShardRange own = pinned.has_foreign_rows ? pinned.range : ShardRange();
-    return ReadPart(store::OwnKeysView(*pinned.view, own, kMaxScanBytes), scan, cut, pinned.time,
-                    pinned.range, mode);
-  };
-  Run(std::move(view), std::move(read), std::move(reply));
-}
-
-template <class Read>
-void ViewReader::Run(std::shared_ptr<const PinnedView> view, Read read, RpcReply reply) {
-  Result<std::string> body = read(*view, store::ReadMode::kNonBlocking);
-  if (!store::WouldBlock(body)) return reply(ResponseOf(std::move(body)));
-  if (pending_ >= kMaxPendingViewReads) {
-    return reply(
-        ResponseOf(Error(Errc::kBusy, "too many reads are waiting for a disk; retry later")));
-  }
-  SOMETIMES(snapshot_read_in_background);
-  ++pending_;
-  auto done = scope_.Guard([this, reply = std::move(reply)](Result<std::string>&& result) {
-    --pending_;
-    reply(ResponseOf(std::move(result)));
-  });
-  store::PendingRows& rows = *view->rows;
-  rows.ReadInBackground([view = std::move(view), read = std::move(read), done = std::move(done),
-                         executor = &env_.executor()](const store::RowView& /*present*/) {
-    executor->Post([done, result = read(*view, store::ReadMode::kBlocking)]() mutable {
-      done(std::move(result));
-    });
-  });
+ReadExecutor& ViewReader::ExecutorOf(DiskHealth& disk) {
+  const auto respond = [this](Result<std::string> body) { return ResponseOf(std::move(body)); };
+  return executors_.try_emplace(&disk, env_, disk, respond).first->second;
 }
 
 // No other replica has this view, so a file that cannot be read is the end of the snapshot.

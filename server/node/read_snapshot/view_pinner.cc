@@ -16,11 +16,13 @@ std::shared_ptr<const PinnedView> ViewPinner::Pin() const {
   pinned->rows_version = rows_.version();
   pinned->layers = rows_.Layers();
   pinned->view = rows_.View();
+  pinned->disk_health = &context_.disk_health();
   pinned->node = context_.env().node();
   pinned->shard = context_.key().shard;
   pinned->range = kv_.facts().split.range;
   pinned->has_foreign_rows = kv_.HasForeignRows();
   pinned->time = kv_.facts().time();
+  pinned->last_version = kv_.facts().last_version;
   return pinned;
 }
 

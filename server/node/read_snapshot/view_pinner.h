@@ -56,6 +56,7 @@ class ViewPinner {
 
   void RunIfReady();                       // at the end of each pass of the host
   void Refuse(const RpcResponse& answer);  // the step that waits
+  bool HasWaiting() const { return ready_ != nullptr; }
 
  private:
   void Await(std::function<bool()> ready, Then then, RpcReply&& reply);

@@ -219,7 +219,7 @@ void LockQueue::Proceed(Place place) {
   writes_.Write(*std::move(write));
 }
 
-void LockQueue::FailAll(const RpcResponse& answer) {
+void LockQueue::Refuse(const RpcResponse& answer) {
   for (const auto& [place, waiter] : std::exchange(waiters_, {})) waiter.Refuse(answer);
 }
 

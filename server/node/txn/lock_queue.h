@@ -41,7 +41,8 @@ class LockQueue {
   // Lets the waiters proceed whose keys are free, if anything has changed.
   void Pass();
   Instant deadline() const { return waiters_.empty() ? kNever : next_pass_; }
-  void FailAll(const RpcResponse& answer);
+  void Refuse(const RpcResponse& answer);
+  bool HasWaiting() const { return !waiters_.empty(); }
   std::uint32_t UsagePercent() const;  // of the limit on waiters
 
  private:

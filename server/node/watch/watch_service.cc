@@ -4,7 +4,6 @@
 #include <vector>
 
 #include "kv/api/subscription.h"
-#include "kv/base/bug.h"
 #include "kv/base/check.h"
 
 namespace decree::node {
@@ -24,7 +23,6 @@ void WatchService::Watch(WatchRequest&& request, RpcReply&& reply) {
 void WatchService::Add(WatchRequest&& request, RpcReply&& reply) {
   if (context_.closed()) return reply(context_.Refusal());
   if (!leadership_.leads()) return reply(loop_.Redirect());
-  RefuseAfterSplit();
   if (!request.filter) NotePrefix(request.prefix);
   watchers_.Add(std::move(request), std::move(reply), context_.Now());
   Serve();
@@ -55,7 +53,6 @@ void WatchService::KeepHistoryOf(const PrefixFilter& filter, const ShardRange& r
 
 void WatchService::Serve() {
   if (context_.closed() || !leadership_.leads() || watchers_.empty()) return;
-  RefuseAfterSplit();
   writes_.watch_clock().WantLease();
   RenewHistory();
   watchers_.Serve(kv_, IsWatched(), context_.AnswerFrame(), context_.Now(),
@@ -68,13 +65,6 @@ void WatchService::Serve() {
     watchers_.Resume();
     Serve();
   });
-}
-
-// X17: an answer would move the watcher's position past events of the other half.
-void WatchService::RefuseAfterSplit() {
-  const Depth depth = kv_.facts().split.range.depth;
-  if (std::exchange(depth_, depth) == depth || watchers_.empty()) return;
-  if (!DECREE_BUG(POLL_SURVIVES_SPLIT)) watchers_.Refuse(context_.SplitRefusal());
 }
 
 // History is recorded for one retention period after the last request. The next batch carries this

@@ -41,12 +41,12 @@ class WatchService {
   // Answers the requests that have new events or have timed out.
   void Serve();
   Instant deadline() const { return watchers_.NextEnd(); }  // for Serve
-  void FailAll(const RpcResponse& answer) { watchers_.Refuse(answer); }
+  void Refuse(const RpcResponse& answer) { watchers_.Refuse(answer); }
+  bool HasWaiting() const { return !watchers_.empty(); }
 
  private:
   void Add(WatchRequest&& request, RpcReply&& reply);
   bool IsWatched();
-  void RefuseAfterSplit();
   void NotePrefix(std::string_view prefix);
   void RenewHistory();
 
@@ -58,7 +58,6 @@ class WatchService {
   ReadQueue& reads_;
 
   WatchDesk watchers_;
-  Depth depth_ = 0;                 // that the waiting requests are meant for
   std::set<std::string> prefixes_;  // asked for since the last command
   Instant next_prefixes_at_;
   bool prefix_due_ = false;  // one of them cannot wait for the next renewal

@@ -4,7 +4,9 @@
 #include <utility>
 #include <variant>
 
+#include "kv/base/bug.h"
 #include "kv/base/check.h"
+#include "kv/base/mark.h"
 
 namespace decree::node {
 namespace {
@@ -29,14 +31,17 @@ MachineFactory<store::KvMachine> KvShard::FactoryOf(ShardId shard, const NodeCon
 KvShard::KvShard(HostEnv& env, ReplicaDriver& driver, RecoveredReplica recovered, Machine& kv)
     : ShardReplica(env, driver, std::move(recovered)),
       kv_(kv),
+      depth_(context().depth()),
       tombstones_(context(), host().rows()),
       prefetcher_(host(), kv, tombstones_),
       writes_(host(), proposer(), kv, tombstones_),
       recovery_(context(), host().replica(), kv, writes_),
       locks_(context(), host(), host().replica(), kv, writes_, recovery_),
-      executor_(context(), host().rows(), kv, tombstones_),
+      rows_(context(), host().rows(), kv, tombstones_),
+      executor_(env, context().disk_health(),
+                [this](ReadExecutor::Body body) { return rows_.ResponseOf(std::move(body)); }),
       publisher_(context(), host().replica(), host().rows(), kv, tombstones_, host().clock()),
-      reads_(host(), kv, locks_, executor_, publisher_.state()),
+      reads_(host(), kv, locks_, rows_, executor_, publisher_.state()),
       compactions_(host().rows()),
       watches_(context(), host(), kv, host().leadership(), writes_, reads_),
       sweeper_(context(), host(), host().replica(), host().rows(), kv, writes_),
@@ -79,8 +84,8 @@ void KvShard::OnTick() {
 // The worker does not wait for reads, so a leader whose disk hangs would keep leading.
 bool KvShard::ShouldHandOver() {
   const Instant now = context().Now();
-  const bool hangs =
-      context().awaits_read() && context().ReadsHang() && now >= next_stall_transfer_;
+  const bool waits = executor_.HasWaiting() || context().awaits_read();
+  const bool hangs = waits && context().ReadsHang() && now >= next_stall_transfer_;
   if (hangs) next_stall_transfer_ = now + StallTimeout(context().config().consensus);
   return hangs || writes_.CheckStall();
 }
@@ -104,21 +109,26 @@ Instant KvShard::deadline() const {
                    locks_.deadline(), sweeper_.deadline(), recounter_.deadline()});
 }
 
-Instant KvShard::Reschedule() {
-  return std::min({compactions_.deadline(), recovery_.deadline(), sweeper_.deadline(),
-                   recounter_.deadline(), writes_.ScheduleExpiry()});
-}
+Instant KvShard::Reschedule() { return std::min(deadline(), writes_.ScheduleExpiry()); }
 
 // ---- events ----
 
 // Readers on other threads must see a write before its client gets the response.
 void KvShard::OnApplied(const AppliedRun& run, Instant started, Instant ended) {
+  prefetcher_.SearchExpiry();
   publisher_.Publish();
   compactions_.OnApplied(kv_.removals(), ended);
-  std::vector<PendingWrite> conflicts = proposer().OnApplied(run, started, ended);
-  writes_.RefuseAfterSplit();
-  for (PendingWrite& conflict : conflicts) locks_.Retry(std::move(conflict));
+  for (PendingWrite& conflict : proposer().OnApplied(run, started, ended)) {
+    locks_.Retry(std::move(conflict));
+  }
   locks_.OnApplied();
+  if (std::exchange(depth_, context().depth()) != context().depth())
+    Refuse(context().SplitRefusal());
+}
+
+void KvShard::OnAppliedSlotAdvanced() {
+  watches_.Serve();
+  split_compactor_.Advance();
 }
 
 void KvShard::OnRoleChanged() {
@@ -126,8 +136,8 @@ void KvShard::OnRoleChanged() {
   if (!context().is_leader()) {
     const RpcResponse refusal = context().Refusal();
     if (proposer().OnNotLeader()) writes_.Refuse(refusal);
-    watches_.FailAll(refusal);
-    locks_.FailAll(refusal);
+    watches_.Refuse(refusal);
+    locks_.Refuse(refusal);
     pinner_.Resume();
     recovery_.OnNotLeader();
   }
@@ -137,14 +147,29 @@ void KvShard::OnRoleChanged() {
 void KvShard::Close() {
   publisher_.Withdraw();
   recounter_.Close();
-  const RpcResponse answer = ClosingAnswer(Errc::kUnavailable);
-  writes_.Refuse(answer);
-  locks_.FailAll(answer);
-  watches_.FailAll(answer);
-  reads_.Close(answer);
-  pinner_.Refuse(answer);
-  executor_.Close(answer);
+  if (executor_.HasWaiting()) SOMETIMES(replica_closed_during_a_read);
+  Refuse(ClosingAnswer(Errc::kUnavailable));
   proposer().FailProposed(ClosingAnswer(Errc::kOutcomeUnknown));
+}
+
+// After a split, a write would go to the wrong half, and a read may find its rows removed. An
+// answer to a watcher would move its position past the events of the other half.
+void KvShard::Refuse(const RpcResponse& answer) {
+  const bool split = !context().closed();
+  const bool keeps_writes = split && DECREE_BUG(HELD_WRITES_OUTLIVE_A_SPLIT);
+  const bool keeps_reads = split && DECREE_BUG(HELD_READS_OUTLIVE_A_SPLIT);
+  const bool keeps_polls = split && DECREE_BUG(POLL_SURVIVES_SPLIT);
+  const auto for_each_queue = [&](const auto& visit) {
+    if (!keeps_writes) visit(writes_);
+    if (!keeps_reads) visit(locks_);
+    if (!keeps_polls) visit(watches_);
+    if (!keeps_reads) visit(reads_);
+    visit(pinner_);
+    visit(executor_);
+  };
+  for_each_queue([&answer](auto& part) { part.Refuse(answer); });
+  // A response may call back into the shard, but must not leave a request there.
+  for_each_queue([](const auto& part) { DECREE_CHECK(!part.HasWaiting()); });
 }
 
 // ---- state ----
@@ -189,7 +214,7 @@ LimitPercents KvShard::MeasureLimits() const {
                quotas.session_bytes.Percent(kv_.sessions().RecentPart(used.session_bytes, now))),
       quotas.history_bytes.Percent(used.history_bytes * kMinuteMs / span_ms),
       quotas.prefixes.Percent(used.prefixes),
-      executor_.UsagePercent(),
+      rows_.UsagePercent(executor_.pending()),
       locks_.UsagePercent(),
       intents.Percent(kv_.transactions().locks().bytes())};
 }

@@ -1,6 +1,9 @@
 // The key-value service of one replica. It owns the parts that serve reads, writes, locks, watches
 // and read snapshots and that clean up after a split, and passes the host's events on to them.
-// It holds no request itself.
+//
+// A request waits in exactly one part. It was admitted for the shard's range at that time, so when
+// a Split is applied, as when the replica closes, all that wait are refused at once. Only proposed
+// writes are not: a Split ends its epoch, so they were either applied before it or never will be.
 #pragma once
 
 #include <memory>
@@ -61,10 +64,8 @@ class KvShard final : public ShardReplica {
   std::size_t Prefetch(const consensus::ChosenDecree& chosen) override {
     return prefetcher_.Start(chosen);
   }
-  void OnRowsChanged() override { prefetcher_.SearchExpiry(); }
   void OnApplied(const AppliedRun& run, Instant started, Instant ended) override;
-  void OnAppliedSlotAdvanced() override { watches_.Serve(); }
-  void OnFlushChecked() override { split_compactor_.Advance(); }
+  void OnAppliedSlotAdvanced() override;
   void OnRoleChanged() override;
   void OnReadsDecided(const std::vector<consensus::ReadReady>& rounds) override {
     reads_.OnRoundsDecided(rounds);
@@ -75,10 +76,12 @@ class KvShard final : public ShardReplica {
   bool HasTransactionOlderThan(Duration age) const override;
   std::shared_ptr<const void> PinRows() const override { return split_compactor_.PinRows(); }
 
+  void Refuse(const RpcResponse& answer);
   bool ShouldHandOver();
   LimitPercents MeasureLimits() const;
 
   Machine& kv_;
+  Depth depth_;              // that all waiting requests are meant for
   bool expiry_due_ = false;  // from OnTick to Propose
   Instant next_stall_transfer_;
 
@@ -88,6 +91,7 @@ class KvShard final : public ShardReplica {
   WritePipeline writes_;
   TransactionRecovery recovery_;
   LockQueue locks_;
+  LiveRows rows_;
   ReadExecutor executor_;
   ReadPublisher publisher_;
   ReadQueue reads_;

@@ -174,7 +174,7 @@ void RangeReader::Advance() {
   for (const WriteReply& reply : refused) reply.Send(busy);
 }
 
-void RangeReader::FailAll(const RpcResponse& answer) {
+void RangeReader::Refuse(const RpcResponse& answer) {
   for (const Held& held : std::exchange(held_, {})) held.write.reply.Send(answer);
 }
 

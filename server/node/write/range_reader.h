@@ -33,7 +33,8 @@ class RangeReader {
   std::optional<std::vector<CheckedRange>> TryRead(const PendingWrite& write);
   // Neither answers the write nor hands it back inside this call.
   void Hold(PendingWrite&& write);
-  void FailAll(const RpcResponse& answer);
+  void Refuse(const RpcResponse& answer);
+  bool HasWaiting() const { return !held_.empty(); }
 
  private:
   using Range = std::shared_ptr<store::TrackedRange>;

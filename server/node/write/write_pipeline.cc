@@ -45,12 +45,12 @@ WritePipeline::WritePipeline(ReplicaHost& host, Proposer& proposer, store::KvMac
               }),
       hints_(context_, host.rows(), kv, ranges_, [&host] { host.Mark(); }),
       purges_(context_.env().purge_budget()),
-      watch_clock_(context_, host.replica(), kv, host.clock()),
-      depth_(context_.depth()) {}
+      watch_clock_(context_, host.replica(), kv, host.clock()) {}
 
 void WritePipeline::Write(PendingWrite&& write) {
   if (!proposer_.CheckLeader(write)) return;
-  if (write.reply.depth && *write.reply.depth < depth_) {
+  // The shard may have split while the write waited for admission.
+  if (write.reply.depth && *write.reply.depth < context_.depth()) {
     return write.reply.Send(context_.SplitRefusal());
   }
   if (RefusesPrepare(write) || !proposer_.CheckCapacity(write)) return;
@@ -131,7 +131,7 @@ std::optional<PayloadHeader> WritePipeline::HeaderOf(std::size_t commands, WallM
 void WritePipeline::Refuse(const RpcResponse& answer) {
   hints_.Clear();
   proposer_.Refuse(answer);
-  ranges_.FailAll(answer);
+  ranges_.Refuse(answer);
 }
 
 // After a refusal, the scheduler marks the host when memory is free.
@@ -143,15 +143,6 @@ bool WritePipeline::HasMemoryForBatch() {
   }
   if (!waits_for_memory_since_) waits_for_memory_since_ = context_.Now();
   return false;
-}
-
-// X2. A Split ends its epoch, and a leader proposes only after it has applied all earlier epochs.
-// So a write that passes this check is applied at the depth that it is meant for.
-void WritePipeline::RefuseAfterSplit() {
-  const Depth depth = context_.depth();
-  if (std::exchange(depth_, depth) != depth && !DECREE_BUG(HELD_WRITES_OUTLIVE_A_SPLIT)) {
-    Refuse(context_.SplitRefusal());
-  }
 }
 
 }  // namespace decree::node

@@ -27,9 +27,9 @@ class WritePipeline {
   // Proposes one batch of waiting writes. False: they go out when a slot is chosen, their hints are
   // read or leadership settles.
   bool ProposeBatch();
-  void RefuseAfterSplit();
   // Answers the writes that were not proposed.
   void Refuse(const RpcResponse& answer);
+  bool HasWaiting() const { return proposer_.HasWaiting() || ranges_.HasWaiting(); }
   bool CheckStall();  // as in Proposer
   std::uint64_t operations() const { return proposer_.operations(); }
 
@@ -61,7 +61,6 @@ class WritePipeline {
   HintCollector hints_;
   PurgePacer purges_;
   WatchClock watch_clock_;
-  Depth depth_;  // that all waiting writes are meant for
   std::optional<Instant> waits_for_memory_since_;
   WriteHold hold_ = WriteHold::kNone;
 };
