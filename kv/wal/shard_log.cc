@@ -172,6 +172,11 @@ void FileLog::RequestTurn() {
   options_.later ? TurnLater() : wake_.notify_one();
 }
 
+Slot FileLog::TrimmedTo(ReplicaKey key) {
+  const std::lock_guard lock(state_mutex_);
+  return book_.TrimmedTo(key);
+}
+
 std::size_t FileLog::live_segments() {
   const std::lock_guard lock(state_mutex_);
   return live_.size();

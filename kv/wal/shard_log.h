@@ -65,6 +65,7 @@ class FileLog : public Log {
   // As Disk::StopWaiting.
   void StopWaiting() { may_wait_ = false; }
 
+  Slot TrimmedTo(ReplicaKey key);  // as in Recover, without reading a file. Any thread
   std::size_t live_segments();
   void Count(DiskCounts& counts);  // any thread
 

@@ -24,6 +24,7 @@
 #include <bit>
 #include <utility>
 
+#include "rebalance/placement/rebuilt_placement.h"
 #include "rebalance/placement/refusal.h"
 
 namespace decree::rebalance {
@@ -276,6 +277,32 @@ Result<PlacementState> PlacementState::FromRows(
   }
   if (!state.Settle(roots)) return Error(Errc::kCorruption, "the placement data is incomplete");
   return state;
+}
+
+std::vector<std::pair<std::string, std::string>> RowsOf(const RebuiltPlacement& rebuilt) {
+  const ShardMap& map = rebuilt.map;
+  Settings settings;
+  settings.replicas = rebuilt.replicas;
+  std::map<std::string, std::string> rows;
+  rows[HeadRowKey()] = Encode(Head{map.cluster, map.version, settings, rebuilt.last_move});
+  rows[RowKey(rebuilt.node.id)] = Encode(rebuilt.node);
+  rows[RowKey(DecreeKey{rebuilt.first_decree.slot, 0})] = Encode(rebuilt.first_decree);
+  std::vector<ShardId> shards = map.Ids();
+  shards.push_back(kPlacementShard);
+  for (const ShardId id : shards) {
+    rows[RowKey(id)] = Encode(ShardRecord{*map.Find(id), rebuilt.last_replica, {}, id});
+  }
+  if (!map.children.empty()) rows[kRootsRow] = Encode(map.ranges().roots());
+  if (rebuilt.format_level > kFirstFormatLevel) {
+    rows[kFormatLevelRow] = Encode(rebuilt.format_level);
+  }
+  if (rebuilt.format_level >= kFormatLevel3) rows[kMoveVerifyRow] = Encode(MoveVerify::kChecksums);
+  if (rebuilt.splits) rows[kSplitSettingsRow] = Encode(SplitSettings{.automatic = true});
+  if (rebuilt.tokens.version.slot != 0) rows[kTokensRow] = Encode(rebuilt.tokens.version.slot);
+  for (const TokenEntry& token : rebuilt.tokens.tokens) {
+    rows[kTokensRow + token.name] = Encode(token);
+  }
+  return {rows.begin(), rows.end()};
 }
 
 }  // namespace decree::rebalance

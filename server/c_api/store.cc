@@ -44,6 +44,27 @@ int decree_open(const char* directory, const char* const* settings, decree_t** d
   });
 }
 
+int decree_recover(const char* directory, const char* const* settings, uint32_t flags,
+                   char** report, decree_error_t** error) {
+  SetOutput(report, nullptr);
+  const bool accept_loss = (flags & DECREE_ACCEPT_LOSS) != 0;
+  return Guard(accept_loss ? Effect::kWrite : Effect::kNone, error, [&]() -> Status {
+    if ((flags & ~uint32_t{DECREE_ACCEPT_LOSS}) != 0) {
+      return Error(Errc::kInvalidArgument, "a recovery accepts only DECREE_ACCEPT_LOSS");
+    }
+    const auto options = ParseSettings(directory, settings);
+    if (!options) return options.error();
+    const auto recovered = Node::Recover(options->dirs, {accept_loss});
+    if (!recovered) return recovered.error();
+    if (report == nullptr) return {};
+    *report = new char[recovered->text.size() + 1]();
+    recovered->text.copy(*report, recovered->text.size());
+    return {};
+  });
+}
+
+void decree_report_free(char* report) { const std::unique_ptr<char[]> owned(report); }
+
 int decree_connect(const char* uri, decree_t** db, decree_error_t** error) {
   SetOutput(db, nullptr);
   return Guard(Effect::kNone, error, [&]() -> Status {

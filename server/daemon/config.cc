@@ -72,14 +72,15 @@ std::string WrapHelp(std::string text) {
 }
 
 void AddRecoveryFlags(CLI::App& app, Flags& flags) {
-  const std::string group = "Unsafe recovery (after permanent loss of a quorum)";
+  const std::string group = "Unsafe recovery (after permanent loss of a quorum or of files)";
   const auto add = [&](const char* flag, std::string& value, const char* placeholder,
                        const char* help) {
     return app.add_option(flag, value, WrapHelp(help))->type_name(placeholder)->group(group);
   };
   auto* recover = add("--recover", flags.recover, "all|SHARD,...",
-                      "Recover these shards on a stopped node by dropping their lost voters. A dry "
-                      "run unless --accept-loss is given.");
+                      "Recover these shards on a stopped node by dropping their lost voters, or on "
+                      "a single node by giving up their damaged files. A dry run unless "
+                      "--accept-loss is given.");
   add("--lost", flags.lost, "NODE,...", "IDs of the permanently lost nodes.")->needs(recover);
   add("--left", flags.left, "NODE,...", "IDs of all surviving nodes, including this one.")
       ->needs(recover);

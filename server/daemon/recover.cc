@@ -10,6 +10,7 @@
 #include "kv/base/cluster_name.h"
 #include "server/daemon/last_resort.h"
 #include "server/daemon/settings.h"
+#include "server/embedded/offline_salvage.h"
 #include "server/node/admin/admin_target.h"
 
 namespace decree {
@@ -35,6 +36,9 @@ dropped voters. Then start new nodes with --join to restore each shard's replica
 
 constexpr char kNextWithoutShards[] =
     "\nDone. Start this node as usual; it then releases the locks.\n";
+
+constexpr char kUnchanged[] =
+    "\nNothing was changed. Add --accept-loss to perform the recovery.\n";
 
 RecoverOutcome Fail(int exit_code, const std::string& why) {
   return {exit_code, "decreed: recover: " + why + "\n"};
@@ -143,6 +147,14 @@ std::string WhoIsMissing(const std::set<NodeId>& unheard) {
          "Once it holds every node's report, run the command on each node again.";
 }
 
+RecoverOutcome DescribeOutcome(const node::SalvageOutcome& salvage, bool accept_loss) {
+  if (!salvage.found_damage) {
+    return {1, "decreed: recover: nothing to recover on this node: no selected shard is damaged\n" +
+                   salvage.report};
+  }
+  return {0, salvage.report + (accept_loss ? "Done. Start this node as usual.\n" : kUnchanged)};
+}
+
 }  // namespace
 
 std::string WarnOfOtherOwners(const std::vector<std::string>& dirs) {
@@ -162,9 +174,15 @@ RecoverOutcome Recover(const DaemonConfig& config) {
   const auto shards = ParseShards(config.recover);
   if (!shards) return Fail(2, shards.error().detail());
   const auto lost = ParseNodes(config.lost, "lost");
-  if (!lost) return Fail(2, lost.error().detail());
+  if (!lost && !config.lost.empty()) return Fail(2, lost.error().detail());
   const auto left = ParseNodes(config.left, "left");
-  if (!left) return Fail(2, left.error().detail());
+  if (!left && !config.left.empty()) return Fail(2, left.error().detail());
+  const auto salvage = SalvageDirectories(config.server.dirs, {config.accept_loss, *shards});
+  if (!salvage) return Fail(1, salvage.error().ToString());
+  if (salvage->found_damage || (!salvage->has_peers && !lost)) {
+    return DescribeOutcome(*salvage, config.accept_loss);
+  }
+  if (!lost || !left) return Fail(2, (lost ? left : lost).error().detail());
   const auto recovery =
       RecoverAlone(config.server.dirs, {*lost, *shards, *left}, config.surveys, config.accept_loss);
   if (!recovery) return Fail(1, recovery.error().ToString());
@@ -183,9 +201,7 @@ RecoverOutcome Recover(const DaemonConfig& config) {
   text += findings;
   text += kWarning;
   const char* const next = recovery->lone.empty() ? kNextWithoutShards : kNext;
-  text += config.accept_loss
-              ? next
-              : "\nNothing was changed. Add --accept-loss to perform the recovery.\n";
+  text += config.accept_loss ? next : kUnchanged;
   return {0, std::move(text)};
 }
 

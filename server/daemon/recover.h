@@ -1,4 +1,4 @@
-// decreed --recover: for people whose majority is lost for good.
+// decreed --recover: for a majority that is lost for good, or a single node with damaged files.
 #pragma once
 
 #include <string>

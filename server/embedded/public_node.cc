@@ -7,6 +7,7 @@
 #include "server/embedded/local_backend.h"
 #include "server/embedded/node_admin.h"
 #include "server/embedded/node_backup.h"
+#include "server/embedded/offline_salvage.h"
 #include "server/embedded/open_stores.h"
 #include "server/embedded/server.h"
 
@@ -180,6 +181,27 @@ Result<std::unique_ptr<Node>> Node::Open(NodeOptions options) {
   OpenStore::OnDatabasesOpened();
   return std::unique_ptr<Node>(
       new Node(std::make_unique<Impl>(std::move(store), std::move(*server), std::move(gate))));
+}
+
+Result<RecoveryReport> Node::Recover(const std::vector<std::string>& dirs, RecoverOptions options) {
+  if (dirs.empty()) {
+    return Error(Errc::kInvalidArgument, "a recovery needs at least one directory (dirs)");
+  }
+  if (const Status possible = OpenStore::CheckProcess(); !possible) return possible.error();
+  ResumeForExitHandler();
+  const OpenStore counted;
+  Result<node::SalvageOutcome> outcome = SalvageDirectories(dirs, {options.accept_loss});
+  if (!outcome) return outcome.error();
+  OpenStore::OnDatabasesOpened();
+  if (outcome->has_peers) {
+    return Error(Errc::kImpossible,
+                 "this node has peers, which repair its damaged replicas once it is open; if they "
+                 "are lost for good, use decreed --recover with --lost");
+  }
+  RecoveryReport report{.found_damage = outcome->found_damage, .text = std::move(outcome->report)};
+  report.lost_settings = std::erase(outcome->lost, kPlacementShard) > 0;
+  for (const ShardId shard : outcome->lost) report.lost_shards.push_back(shard.value);
+  return report;
 }
 
 Client Node::client() { return Client(MakeLocalBackend(impl_->gate), kDefaultTimeout); }

@@ -22,7 +22,7 @@
 #include "server/net/rpc/native_listener.h"
 #include "server/net/rpc/peers.h"
 #include "server/net/runtime.h"
-#include "server/node/control/state/catalog.h"
+#include "server/node/control/startup/metadata_check.h"
 
 namespace decree::net {
 namespace {
@@ -282,11 +282,12 @@ Status Server::Impl::OpenDisks() {
     }
   }
   if (errors.empty()) return {};
-  if (disks.empty()) return errors.front();
+  if (disks.empty()) return node::WithRecoveryAdvice(errors.front());
   lost_disk = errors.front();
   for (const Error& error : errors) {
+    const std::string reason = node::WithRecoveryAdvice(error).ToString();
     if (options.log)
-      options.log(LogLevel::kError, "skipping an unusable data directory: " + error.ToString());
+      options.log(LogLevel::kError, "skipping an unusable data directory: " + reason);
   }
   return {};
 }
@@ -453,7 +454,9 @@ void Server::Impl::TellOfItself(const std::function<void(std::string)>& done) {
 
 void Server::Impl::Start(std::function<void(Status)> ready) {
   started = true;
-  core->Start(std::move(ready));
+  core->Start([this, ready = std::move(ready)](const Status& status) {
+    ready(status || core->HasPeers() ? status : node::WithRecoveryAdvice(status.error()));
+  });
   if (native) native->Start();
   if (http) http->Start();
   runtime.Start();

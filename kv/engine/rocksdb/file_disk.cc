@@ -124,7 +124,7 @@ class FileDisk : public Disk {
   }
 
   Result<std::unique_ptr<Engine>> OpenRows(ReplicaKey key) override {
-    return parts_.rows->Open(key);
+    return parts_.rows->Open(key, parts_.log->TrimmedTo(key));
   }
   Result<std::unique_ptr<Staging>> Stage(ReplicaKey key) override {
     return MakeFileStaging(*parts_.rows, parts_.staging_files, parts_.sync_failures, key,

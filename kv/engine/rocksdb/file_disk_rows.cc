@@ -6,8 +6,11 @@
 #include <utility>
 
 #include "kv/base/bug.h"
+#include "kv/engine/rocksdb/rocks_directory.h"
 #include "kv/engine/rocksdb/rocks_sequence.h"
 #include "kv/engine/rocksdb/rocks_snapshot.h"
+#include "kv/engine/rocksdb/rocks_view.h"
+#include "kv/state/state_machine.h"
 
 namespace decree::store {
 namespace {
@@ -16,8 +19,11 @@ constexpr std::string_view kNew = ".new";
 
 std::string NameOf(ReplicaKey key) { return ToString(key.shard) + "-" + ToString(key.replica); }
 
-bool IsDataFile(const std::string& name) {
-  return name.ends_with(".sst") || name.ends_with(".blob");
+// Whether the stored rows are known to end below this slot.
+bool EndsBelow(std::shared_ptr<RocksDatabase> database, Slot slot) {
+  if (!slot) return false;
+  const auto facts = ReadFacts(*NewRocksView(std::move(database), /*pinned=*/false));
+  return facts && facts->value_or(MachineFacts()).applied < slot;
 }
 
 std::optional<ReplicaKey> KeyOf(const std::string& name) {
@@ -48,17 +54,10 @@ std::string FileDiskRows::RowPath(ReplicaKey key) const { return rows_ + "/" + N
 
 std::string FileDiskRows::FreshName() { return staging_ + "/place-" + std::to_string(++fresh_); }
 
-// A database that was being created when the power went has neither a CURRENT file nor a table. One
-// that lost its CURRENT file still has its tables, and is damaged.
 Result<bool> FileDiskRows::NeverCreated(const std::string& path) const {
-  const Result<bool> exists = files_->Exists(path);
-  if (!exists) return exists.error();
-  if (!*exists) return true;
-  const Result<std::vector<std::string>> names = files_->List(path);
+  const Result<std::vector<std::string>> names = ListIfPresent(*files_, path);
   if (!names) return names.error();
-  return std::none_of(names->begin(), names->end(), [](const std::string& name) {
-    return name == "CURRENT" || IsDataFile(name);
-  });
+  return !HoldsDatabase(*names);
 }
 
 Status FileDiskRows::Prepare(bool create) {
@@ -107,11 +106,11 @@ Status FileDiskRows::CheckUnused(ReplicaKey key) const {
   return Error(Errc::kConflict, RowPath(key) + ": the database is still open");
 }
 
-Result<std::unique_ptr<Engine>> FileDiskRows::Open(ReplicaKey key) {
+Result<std::unique_ptr<Engine>> FileDiskRows::Open(ReplicaKey key, Slot trimmed) {
   if (Status closed = AwaitClosed(key); !closed) return closed.error();
   std::unique_lock lock(mutex_);
   if (Status unused = CheckUnused(key); !unused) return unused.error();
-  return OpenAndUnlock(key, std::move(lock));
+  return OpenAndUnlock(key, trimmed, std::move(lock));
 }
 
 // One more replica: refused unless there is a descriptor for its manifest and one for a table.
@@ -132,7 +131,7 @@ Status FileDiskRows::MakeRoom(const std::string& path) {
 }
 
 // The entry in uses_ keeps others away from the directory, so databases open side by side.
-Result<std::unique_ptr<Engine>> FileDiskRows::OpenAndUnlock(ReplicaKey key,
+Result<std::unique_ptr<Engine>> FileDiskRows::OpenAndUnlock(ReplicaKey key, Slot trimmed,
                                                             std::unique_lock<std::mutex> lock) {
   const std::string path = RowPath(key);
   if (Status finished = FinishReplace(path); !finished) return finished.error();
@@ -146,7 +145,7 @@ Result<std::unique_ptr<Engine>> FileDiskRows::OpenAndUnlock(ReplicaKey key,
   lock.unlock();
   LazyDatabase::Options options{path, staging_, shared_, pools_, use, lazy_};
   auto database = *create ? std::make_shared<LazyDatabase>(std::move(options), nullptr, nullptr)
-                          : OpenExisting(std::move(options));
+                          : OpenExisting(std::move(options), trimmed);
   if (database) return NewLazyEngine(*std::move(database), databases_);
   use->EngineGone();
   return database.error();
@@ -155,8 +154,9 @@ Result<std::unique_ptr<Engine>> FileDiskRows::OpenAndUnlock(ReplicaKey key,
 // The replica loads its state through a view. Releasing the first view of a writable instance makes
 // RocksDB rewrite each bottom table that it has only moved there, which is most after ordered
 // writes.
-Result<std::shared_ptr<LazyDatabase>> FileDiskRows::OpenExisting(LazyDatabase::Options options) {
-  auto settled = OpenIfSettled(options);
+Result<std::shared_ptr<LazyDatabase>> FileDiskRows::OpenExisting(LazyDatabase::Options options,
+                                                                 Slot trimmed) {
+  auto settled = OpenIfSettled(options, trimmed);
   if (!settled) return settled.error();
   if (*settled) return std::make_shared<LazyDatabase>(std::move(options), nullptr, *settled);
   auto writable = OpenRocksDatabase(options.path, false, shared_, options.use, options.filter);
@@ -167,15 +167,24 @@ Result<std::shared_ptr<LazyDatabase>> FileDiskRows::OpenExisting(LazyDatabase::O
 // Opens the database read-only. Null if it has a compaction to run, leftover files to delete or
 // rows at sequence number 0, or does not open: opening it for writing tells damage from an I/O
 // error.
+//
+// A manifest that was cut opens as an earlier state, whose later tables look like leftovers. Rows
+// that end below the log are therefore never opened for writing here, which would delete those.
 Result<std::shared_ptr<RocksDatabase>> FileDiskRows::OpenIfSettled(
-    const LazyDatabase::Options& options) {
+    const LazyDatabase::Options& options, Slot trimmed) {
   auto database = OpenRocksDatabaseReadOnly(options.path, shared_, options.use);
+  if (!database && database.error() == Errc::kCorruption && trimmed) {
+    const auto damaged = OpenDamagedRocksDatabase(options.path, shared_);
+    if (damaged && EndsBelow(*damaged, trimmed)) return database;
+  }
   if (!database) return std::shared_ptr<RocksDatabase>();
   const Result<std::vector<std::string>> names = files_->List(options.path);
   if (!names) return names.error();
   const auto data_files = static_cast<std::size_t>(std::ranges::count_if(*names, IsDataFile));
-  if ((*database)->NeedsCompaction() || (*database)->CountDataFiles() != data_files ||
-      (data_files > 0 && IsAtSequenceZero((*database)->db()))) {
+  const bool has_unlisted = (*database)->CountDataFiles() != data_files;
+  const bool is_cut = has_unlisted && EndsBelow(*database, trimmed);
+  if (!is_cut && ((*database)->NeedsCompaction() || has_unlisted ||
+                  (data_files > 0 && IsAtSequenceZero((*database)->db())))) {
     return std::shared_ptr<RocksDatabase>();
   }
   // The replica takes these rows for durable, but a killed process may not have synced their last
@@ -272,7 +281,7 @@ Result<std::unique_ptr<Engine>> FileDiskRows::Replace(ReplicaKey key, const std:
     return renamed.error();
   }
   if (Status synced = SyncRows(); !synced) return synced.error();
-  return OpenAndUnlock(key, std::move(lock));
+  return OpenAndUnlock(key, {}, std::move(lock));
 }
 
 }  // namespace decree::store

@@ -30,7 +30,8 @@ class FileDiskRows {
   // `create` makes the directories; without it missing ones are kCorruption.
   Status Prepare(bool create);
 
-  Result<std::unique_ptr<Engine>> Open(ReplicaKey key);
+  // `trimmed` is the slot up to which the log has dropped the replica's records.
+  Result<std::unique_ptr<Engine>> Open(ReplicaKey key, Slot trimmed = {});
   Status Remove(ReplicaKey key);
   Status KeepAside(ReplicaKey key);  // under evidence/, alone there
   Result<std::vector<ReplicaKey>> List();
@@ -56,9 +57,11 @@ class FileDiskRows {
   Status AwaitClosed(ReplicaKey key);
   Status CheckUnused(ReplicaKey key) const;
   Result<bool> NeverCreated(const std::string& path) const;
-  Result<std::unique_ptr<Engine>> OpenAndUnlock(ReplicaKey key, std::unique_lock<std::mutex> lock);
-  Result<std::shared_ptr<LazyDatabase>> OpenExisting(LazyDatabase::Options options);
-  Result<std::shared_ptr<RocksDatabase>> OpenIfSettled(const LazyDatabase::Options& options);
+  Result<std::unique_ptr<Engine>> OpenAndUnlock(ReplicaKey key, Slot trimmed,
+                                                std::unique_lock<std::mutex> lock);
+  Result<std::shared_ptr<LazyDatabase>> OpenExisting(LazyDatabase::Options options, Slot trimmed);
+  Result<std::shared_ptr<RocksDatabase>> OpenIfSettled(const LazyDatabase::Options& options,
+                                                       Slot trimmed);
   Status MakeRoom(const std::string& path);
   Status MoveAside(const std::string& path);
   Status TakeOut(ReplicaKey key, Status (FileDiskRows::*aside)(const std::string& path));

@@ -585,4 +585,12 @@ Result<std::shared_ptr<RocksDatabase>> OpenRocksDatabaseReadOnly(
                       std::make_shared<CurrentFilter>());
 }
 
+Result<std::shared_ptr<RocksDatabase>> OpenDamagedRocksDatabase(
+    const std::string& path, std::shared_ptr<RocksShared> shared) {
+  rocksdb::Options options = shared->ReadOnlyRowOptions();
+  options.paranoid_checks = false;
+  return OpenInstance(path, options, RocksAccess::kReadOnly, std::move(shared),
+                      std::make_shared<RowsUse>(), std::make_shared<CurrentFilter>());
+}
+
 }  // namespace decree::store

@@ -180,5 +180,8 @@ Result<std::shared_ptr<RocksDatabase>> OpenRocksDatabase(
 // Writes nothing, holds no descriptor of its own, and is not visited by RocksDB's timer.
 Result<std::shared_ptr<RocksDatabase>> OpenRocksDatabaseReadOnly(
     const std::string& path, std::shared_ptr<RocksShared> shared, std::shared_ptr<RowsUse> use);
+// The same, even if tables or blob files are short or missing. Reads that need them fail.
+Result<std::shared_ptr<RocksDatabase>> OpenDamagedRocksDatabase(
+    const std::string& path, std::shared_ptr<RocksShared> shared);
 
 }  // namespace decree::store

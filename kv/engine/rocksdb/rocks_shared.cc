@@ -372,7 +372,7 @@ rocksdb::Status OpenRocks(const rocksdb::Options& options, const std::string& pa
   rocksdb::Status status = open_into(&raw);
   db->reset(raw);
 #endif
-  if (status.ok()) status = CheckDataFiles(**db);
+  if (status.ok() && options.paranoid_checks) status = CheckDataFiles(**db);
   if (!status.ok()) db->reset();
   return status;
 }

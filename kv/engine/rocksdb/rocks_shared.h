@@ -140,6 +140,7 @@ rocksdb::ReadOptions IteratorOptions();
 enum class RocksAccess : std::uint8_t { kReadWrite, kReadOnly };
 
 // Opens a database with any supported RocksDB version. `*db` must be empty, and is set on success.
+// With `paranoid_checks`, it also checks the sizes of all data files.
 rocksdb::Status OpenRocks(const rocksdb::Options& options, const std::string& path,
                           RocksAccess access, std::unique_ptr<rocksdb::DB>* db);
 

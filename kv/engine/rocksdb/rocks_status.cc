@@ -39,11 +39,12 @@ int ErrnoOf(const rocksdb::Status& status) {
 }
 
 // RocksDB does not mark every ENOENT as such. A file that cannot be created is another fault.
+// It looks for a missing table under LevelDB's suffix too, and may report only that name.
 bool LacksAFile(const rocksdb::Status& status) {
   const std::string text = status.ToString();
   const auto has = [&text](std::string_view part) { return text.find(part) != std::string::npos; };
   return has(std::generic_category().message(ENOENT)) && !has("appending") &&
-         (has(".sst") || has(".blob") || has("MANIFEST-"));
+         (has(".sst") || has(".ldb") || has(".blob") || has("MANIFEST-"));
 }
 
 }  // namespace

@@ -63,7 +63,7 @@ enum decree_flag {
   DECREE_KEYS_ONLY = 16,    // scan: without values
   DECREE_IF_VERSION = 32,   // write: an `if_version` of 0 means that the key must not exist
   DECREE_RESUME = 64,       // restore: continue an interrupted one
-  DECREE_ACCEPT_LOSS = 128  // restore: accept a partial backup
+  DECREE_ACCEPT_LOSS = 128  // restore: accept a partial backup; recover: perform it
 };
 
 typedef struct decree_t decree_t;                    // an embedded store, or a client of a cluster
@@ -162,6 +162,13 @@ void decree_error_free(decree_error_t* error);
 // NULL-terminated array of "name=value" strings, such as "shards=4"; docs/c-api.md lists them.
 int decree_open(const char* directory, const char* const* settings, decree_t** db,
                 decree_error_t** error);
+// Saves what can be saved of a closed store without peers that has damaged files. `directory` and
+// `settings` are as for decree_open. Without DECREE_ACCEPT_LOSS in `flags` it changes nothing.
+// `report` may be NULL, and receives a text that names what is lost.
+int decree_recover(const char* directory, const char* const* settings, uint32_t flags,
+                   char** report, decree_error_t** error);
+// Frees a report from decree_recover.
+void decree_report_free(char* report);
 // Creates a client for "decree://host:port,host:port/?timeout=500ms". It connects on first use.
 int decree_connect(const char* uri, decree_t** db, decree_error_t** error);
 // The port that an embedded store bound for its `listen` setting; otherwise 0.

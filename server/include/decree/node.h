@@ -136,6 +136,20 @@ struct RestoreOptions {
   bool accept_loss = false;  // restore a partial backup, which may lack acknowledged writes
 };
 
+// Options of Node::Recover.
+struct RecoverOptions {
+  bool accept_loss = false;  // perform the recovery; otherwise it only reports what it would do
+};
+
+// What Node::Recover has found.
+struct RecoveryReport {
+  bool found_damage = false;  // false: there was nothing to do
+  // The shards that lose some or all of their keys, in order.
+  std::vector<std::uint32_t> lost_shards{};
+  bool lost_settings = false;  // the cluster's settings return to their defaults
+  std::string text{};          // for people: what is damaged, what is lost, and what is kept
+};
+
 // Which disks a move is between: places in `dirs` of the nodes, from 0. Unset: the source's is
 // where the replica is, the target's is chosen. Between two disks of one node both nodes are the
 // same.
@@ -152,6 +166,12 @@ class Node {
   // same directories. kLocked: another process has the directory. kWrongCluster: it belongs to
   // another cluster. kCorruption, kIo, kNoSpace name the file; kInvalidArgument the option.
   static Result<std::unique_ptr<Node>> Open(NodeOptions options);
+
+  // Saves what can be saved of a closed store without peers that has damaged files, as `decreed
+  // --recover all` does. `dirs` are as in NodeOptions. It reads every file. kLocked: the store is
+  // open. kImpossible: it has peers. kCorruption: only a backup can help.
+  static Result<RecoveryReport> Recover(const std::vector<std::string>& dirs,
+                                        RecoverOptions options = {});
 
   ~Node();  // stops without a grace if Stop was not called
   Node(const Node&) = delete;

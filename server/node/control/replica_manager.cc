@@ -7,6 +7,7 @@
 
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
+#include "server/node/control/startup/metadata_check.h"
 
 namespace decree::node {
 namespace {
@@ -29,7 +30,10 @@ void ReplicaManager::OpenAll(const Done& refuse_start, const Task& done) {
   started_ = true;
   std::vector<Resident> all;
   for (Catalog* catalog : catalogs_.Working()) {
-    Result<std::vector<Resident>> residents = Catalogs::Load(*catalog);
+    // Loading drops the log of a replica that has no shell, and without peers that is the only one.
+    const Status listed = node_->has_peers ? Status() : CheckShellsCoverRows(*catalog);
+    if (!listed && listed.error() == Errc::kBusy) return refuse_start(listed);
+    Result<std::vector<Resident>> residents = listed ? Catalogs::Load(*catalog) : listed.error();
     if (residents) {
       std::move(residents->begin(), residents->end(), std::back_inserter(all));
     } else {
@@ -194,8 +198,10 @@ void ReplicaManager::AnswerStatus(ReplicaKey key, rebalance::ReplicaStatus statu
 void ReplicaManager::CloseDisk(store::Disk& disk, const Error& error) {
   SOMETIMES(disk_taken_out);
   disk.OnTakenOut(error);
-  node_->Log(LogLevel::kError,
-             "disk " + disk.path() + " failed and is taken out of service: " + error.ToString());
+  // If it was the last disk, the node ends with an error that gives the advice.
+  const bool advises = !node_->has_peers && !catalogs_.Working().empty();
+  node_->Log(LogLevel::kError, "disk " + disk.path() + " failed and is taken out of service: " +
+                                   (advises ? WithRecoveryAdvice(error) : error).ToString());
   node_->PostToWorkers([&disk](Worker& worker) { worker.CloseDisk(disk); });
 }
 

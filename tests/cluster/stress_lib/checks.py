@@ -76,14 +76,14 @@ def _get(store, keys, snapshot=None):
     return {key: answer.body.decode() for key, answer in answers.items() if answer.status == 200}
 
 
-def _export(store, prefix, flags):
+def export(store, prefix, flags):
     done = store.run("export", "--format", "jsonl", *(("--prefix", prefix) if prefix else ()),
                      *flags, "-")
     return _rows_of(json.loads(b"[" + done.stdout.rstrip().replace(b"\n", b",") + b"]"))
 
 
 def check_export(store, history, prefix="", flags=()):
-    (found, expires_at), models, when = history.observe(lambda: _export(store, prefix, flags))
+    (found, expires_at), models, when = history.observe(lambda: export(store, prefix, flags))
     expect_rows(f"export of {prefix!r}", found, [model.within(prefix) for model in models], when,
                 expires_at)
 

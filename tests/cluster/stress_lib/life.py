@@ -49,6 +49,9 @@ class Life:
     def begin_store(self, shape):
         self.store = self.new_store(shape)
         self._session, self._sequence = None, itertools.count(1)
+        self.open_session()
+
+    def open_session(self):
         if self.plan.seed % 2 == 0:
             answer = self.store.request("POST", "/v1/sessions", statuses=(200, 201), timeout=None)
             self._session = answer.json()["session"]

@@ -2,7 +2,7 @@
 import collections
 import enum
 
-from stress_lib import faults, imports, operations, writes
+from stress_lib import faults, imports, operations, salvage, writes
 
 # feature    A life enables a random subset of the features. None is always enabled.
 # kind       Where a plan puts it.
@@ -56,6 +56,7 @@ STEPS = {
     "restore": Step("restores", Kind.MEMBERSHIP, 1, operations.draw_restore, operations.restore),
     "join": Step("joins", Kind.MEMBERSHIP, 2, operations.draw_join, operations.join),
     "drain": Step("drains", Kind.MEMBERSHIP, 2, operations.draw_drain, operations.drain),
+    "salvage": Step("salvages", Kind.MEMBERSHIP, 3, salvage.draw_salvage, salvage.salvage),
     "clean_stop": Step("stops", Kind.DISTURBANCE, 2, operations.draw_restart,
                        operations.clean_stop),
     "kill": Step("kills", Kind.DISTURBANCE, 3, operations.draw_restart, operations.kill),

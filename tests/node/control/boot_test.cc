@@ -57,6 +57,28 @@ TEST_F(BootTest, AFounderCutOffBeforeItWasAnybodyJoinsLikeAnEmptyNode) {
   EXPECT_FALSE(HasReplica(late, {kPlacementShard, ReplicaId{1}}));
 }
 
+TEST_F(BootTest, ASingleNodeWhoseMetadataHasLostARecordKeepsItsDataAndDoesNotStart) {
+  WorldNode& node = Founder();
+  for (const std::string& key : {std::string("identity"),
+                                 "replica/" + ToString(ReplicaKey{ShardId{1}, ReplicaId{1}})}) {
+    ASSERT_EQ(world_.Put(node, "k", "v").code, Errc::kOk);
+    node.Kill();
+    const std::string record = node.disk(0).GetMeta(key).value().value_or("");
+    const std::vector<ReplicaKey> logged = node.disk(0).log().Replicas();
+    ASSERT_TRUE(node.disk(0).DeleteMeta(key));
+    node.Start();
+    ASSERT_TRUE(world_.clock().RunUntil([&] { return node.started.has_value(); }));
+    ASSERT_FALSE(*node.started) << key;
+    EXPECT_EQ(node.started->error(), Errc::kCorruption);
+    node.Kill();
+    EXPECT_EQ(node.disk(0).log().Replicas(), logged);
+    ASSERT_TRUE(node.disk(0).PutMeta(key, record));
+    node.Start();
+    ASSERT_TRUE(Ready(node));
+    EXPECT_EQ(world_.Get(node, "k").read.value, "v");
+  }
+}
+
 TEST_F(BootTest, ANewDiskWithTheRemainsOfAnotherFoundingIsAdoptedEmpty) {
   WorldNode& node = Founder(2);
   node.Kill();

@@ -7,6 +7,7 @@
 #include "kv/base/mark.h"
 #include "rebalance/placement/display_text.h"
 #include "rebalance/placement/founding.h"
+#include "server/node/control/startup/metadata_check.h"
 
 namespace decree::node {
 namespace {
@@ -59,7 +60,6 @@ Status Clear(Catalog& catalog) {
   if (!rows) return rows.error();
   Status done;
   for (std::size_t i = 0; done && i < rows->size(); ++i) done = disk.RemoveRows((*rows)[i]);
-  for (const ReplicaKey& key : disk.log().Replicas()) disk.log().Forget(key);
   for (std::size_t i = 0; done && i < shells->size(); ++i) {
     SOMETIMES(unfinished_founding_cleared);
     done = catalog.DropShell((*shells)[i].key);
@@ -182,6 +182,7 @@ Status Boot::Adopt(Catalog& catalog, const Identity& identity, bool served) {
   const Result<std::optional<Identity>> known = catalog.LoadIdentity();
   if (!known) return known.error();
   if (*known) return {};
+  if (const Status unused = CheckIdentityCoversLog(catalog); !unused) return unused.error();
   if (served) {
     const Status cleared = Clear(catalog);
     if (!cleared) return cleared;
@@ -196,6 +197,10 @@ Status Boot::Adopt(Catalog& catalog, const Identity& identity, bool served) {
 // was cut off. It must go before this node becomes another one, or its shells would be opened.
 void Boot::Begin() {
   if (lost_disk_) return Finish(*lost_disk_);
+  for (Catalog* catalog : catalogs_->Working()) {
+    const Status unused = CheckIdentityCoversLog(*catalog);
+    if (!unused) return Finish(unused.error());
+  }
   for (Catalog* catalog : catalogs_->Working()) {
     const Status cleared = Clear(*catalog);
     if (!cleared) return Finish(cleared.error());

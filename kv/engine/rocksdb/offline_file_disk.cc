@@ -1,0 +1,354 @@
+#include "kv/engine/rocksdb/offline_file_disk.h"
+
+#include <rocksdb/db.h>
+#include <rocksdb/iterator.h>
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "kv/base/check.h"
+#include "kv/engine/rocksdb/file_disk_facts.h"
+#include "kv/engine/rocksdb/file_disk_failure.h"
+#include "kv/engine/rocksdb/file_disk_identity.h"
+#include "kv/engine/rocksdb/file_disk_rows.h"
+#include "kv/engine/rocksdb/rocks_directory.h"
+#include "kv/fs/file_limit.h"
+#include "kv/wal/shard_log.h"
+
+namespace decree::store {
+namespace {
+
+std::shared_ptr<RocksShared> MakeOfflineShared(std::shared_ptr<Files> files) {
+  RocksSharedOptions options;
+  options.block_cache_bytes = std::uint64_t{8} << 20;
+  options.files = std::move(files);
+  return std::make_shared<RocksShared>(options);
+}
+
+class OfflineFileDisk final : public OfflineDisk {
+ public:
+  OfflineFileDisk(std::string path, std::shared_ptr<Files> files, std::unique_ptr<FileLock> lock,
+                  const DiskIdentity& identity, std::unique_ptr<FileLog> log)
+      : path_(std::move(path)),
+        files_(std::move(files)),
+        lock_(std::move(lock)),
+        identity_(identity),
+        log_(std::move(log)) {
+    shared_->tables().SetLimit(OpenFileLimit() / 4);
+  }
+  ~OfflineFileDisk() override {
+    pools_.jobs->Stop();
+    for (const std::string& scratch : scratch_) {
+      [[maybe_unused]] const Status or_at_the_next_start = files_->RemoveTree(scratch);
+    }
+  }
+  Status Load();
+
+  Incarnation incarnation() const override { return identity_.incarnation; }
+  FormatLevel format_level() const override { return identity_.format_level; }
+  Status RaiseFormatLevel(FormatLevel level) override {
+    return level <= format_level() ? Status() : NotOffline();
+  }
+  const std::string& path() const override { return path_; }
+  Log& log() override { return *log_; }
+  DiskSpace space() const override { return files_->Space(path_); }
+  void RunInBackground(Task job) override { job(); }
+  void RunMetadataJob(Task job) override { job(); }
+  std::unique_ptr<ScratchFile> NewScratchFile() override {
+    return MakeScratchFile(files_, pools_.removals, rows_.FreshName());
+  }
+
+  Result<std::optional<std::string>> GetMeta(std::string_view key) override {
+    const auto found = meta_.find(key);
+    return found == meta_.end() ? std::optional<std::string>() : found->second;
+  }
+  Status PutMeta(std::string_view key, std::string_view value) override {
+    meta_.insert_or_assign(std::string(key), std::string(value));
+    return {};
+  }
+  Status PutMetaBatch(const MetaBatch& batch) override {
+    for (const auto& [key, value] : batch) meta_.insert_or_assign(key, value);
+    return {};
+  }
+  Status DeleteMeta(std::string_view /*key*/) override { return NotOffline(); }
+  Result<MetaBatch> ListMeta(std::string_view prefix) override {
+    MetaBatch found;
+    for (const auto& [key, value] : meta_) {
+      if (key.starts_with(prefix)) found.emplace_back(key, value);
+    }
+    return found;
+  }
+
+  Result<std::unique_ptr<Engine>> OpenRows(ReplicaKey key) override {
+    Result<Rows> rows = ReadRows(key);
+    if (!rows) return rows.error();
+    return std::move(rows->engine);
+  }
+  Result<std::unique_ptr<Staging>> Stage(ReplicaKey /*key*/) override { return NotOffline(); }
+  Status RemoveRows(ReplicaKey key) override {
+    const Status prepared = PrepareRows();
+    return prepared ? rows_.Remove(key) : prepared;
+  }
+  Result<std::vector<ReplicaKey>> ListRows() override {
+    if (!had_rows_) return std::vector<ReplicaKey>();
+    return rows_.List();
+  }
+  std::string RowsPath(ReplicaKey key) const override { return rows_.RowPath(key); }
+
+  Result<Rows> ReadRows(ReplicaKey key) override;
+  std::unique_ptr<Engine> NewEmptyRows() override { return InMemoryOver(nullptr); }
+  Status CheckAccess(ReplicaKey key) override {
+    const Result<std::string> directory = FindRows(key);
+    return directory ? ReadAllFiles(*files_, *directory) : directory.error();
+  }
+  const std::optional<Error>& meta_damage() const override { return meta_damage_; }
+  const std::string& kept_path() const override { return kept_path_; }
+  const std::vector<std::string>& earlier_kept_paths() const override { return earlier_kept_; }
+
+  Status KeepReport(std::string_view text) override {
+    Status status = MakeDirectories(*files_, kept_path_);
+    if (status) status = ReplaceFile(*files_, kept_path_ + "/REPORT", text);
+    return status ? files_->SyncNameOf(kept_path_) : status;
+  }
+  Status KeepRows(ReplicaKey key) override {
+    const Result<std::string> directory = FindRows(key);
+    if (!directory) return directory.error();
+    return CloneDatabase(*files_, *directory, kept_path_ + RowsPath(key).substr(path_.size()));
+  }
+  Status KeepMeta() override { return CloneDatabase(*files_, meta_path_, kept_path_ + "/meta"); }
+  Status RepairCurrent(ReplicaKey key) override {
+    const Status prepared = PrepareRows();
+    return prepared ? CorrectCurrentIn(RowsPath(key)) : prepared;
+  }
+  Status ReplaceRows(ReplicaKey key, const std::function<Status(const RowSink&)>& fill) override;
+  Status SaveMeta() override;
+
+ private:
+  Error NotOffline() const { return {Errc::kImpossible, path_ + " is open only for a recovery"}; }
+  Status PrepareRows() {
+    return std::exchange(rows_prepared_, true) ? Status() : rows_.Prepare(/*create=*/true);
+  }
+  Result<std::string> FindRows(ReplicaKey key) const;
+  Result<std::string> NewScratchDirectory();
+  Status CorrectCurrentIn(const std::string& directory);
+  Result<std::string> WithCorrectCurrent(const std::string& directory, std::optional<Error>& bad);
+  std::unique_ptr<Engine> InMemoryOver(std::shared_ptr<RocksDatabase> stored);
+  Status ReadMeta();
+  Status WriteMeta(const std::string& directory, bool create);
+
+  const std::string path_;
+  const std::string meta_path_ = path_ + "/meta";
+  const std::shared_ptr<Files> files_;
+  const std::unique_ptr<FileLock> lock_;
+  const DiskIdentity identity_;
+  const std::unique_ptr<FileLog> log_;
+  const std::shared_ptr<RocksShared> shared_ = MakeOfflineShared(files_);
+  const EnginePools pools_{std::make_shared<BackgroundPool>(1)};
+  FileDiskRows rows_{path_, OpenFileLimit() / 2, shared_, pools_, files_};
+  std::map<std::string, std::string, std::less<>> meta_;
+  std::optional<Error> meta_damage_;
+  bool meta_was_read_ = false;
+  bool had_rows_ = false;  // the directory rows/
+  bool rows_prepared_ = false;
+  std::string kept_path_;
+  std::vector<std::string> earlier_kept_;
+  std::vector<std::string> scratch_;
+};
+
+Status OfflineFileDisk::Load() {
+  const Result<bool> has_rows = files_->Exists(path_ + "/rows");
+  if (!has_rows) return has_rows.error();
+  had_rows_ = *has_rows;
+  const std::string kept = path_ + "/damaged/";
+  const Result<std::vector<std::string>> names = ListIfPresent(*files_, kept);
+  if (!names) return names.error();
+  for (const std::string& name : *names) earlier_kept_.push_back(kept + name);
+  std::size_t number = names->size() + 1;
+  while (std::ranges::count(*names, std::to_string(number)) > 0) ++number;
+  kept_path_ = kept + std::to_string(number);
+
+  Status read = ReadMeta();
+  if (read || read.error() != Errc::kCorruption) return read;
+  if (const Status access = ReadAllFiles(*files_, meta_path_); !access) return access.error();
+  read = ReadMeta();
+  if (read || read.error() != Errc::kCorruption) return read;
+  meta_damage_ = read.error();
+  return {};
+}
+
+Status OfflineFileDisk::ReadMeta() {
+  const Result<std::vector<std::string>> names = ListIfPresent(*files_, meta_path_);
+  if (!names) return names.error();
+  const Result<std::string> directory = WithCorrectCurrent(meta_path_, meta_damage_);
+  if (!directory) return directory.error();
+  if (*directory == meta_path_ && std::ranges::count(*names, "CURRENT") == 0) {
+    return Error(Errc::kCorruption, meta_path_ + "/CURRENT is missing");
+  }
+  std::unique_ptr<rocksdb::DB> db;
+  const auto opened = OpenRocks(shared_->FactOptions(), *directory, RocksAccess::kReadOnly, &db);
+  if (!opened.ok()) return RocksError(opened, meta_path_);
+  const std::unique_ptr<rocksdb::Iterator> it(db->NewIterator(IteratorOptions()));
+  decltype(meta_) records;
+  for (it->SeekToFirst(); it->Valid(); it->Next()) {
+    records.emplace(it->key().ToString(), it->value().ToString());
+  }
+  if (!it->status().ok()) return RocksError(it->status(), meta_path_);
+  meta_ = std::move(records);
+  meta_was_read_ = true;
+  return {};
+}
+
+// A crash may have left a replacement that is decided, but not in its place yet.
+Result<std::string> OfflineFileDisk::FindRows(ReplicaKey key) const {
+  const std::string replacement = RowsPath(key) + ".new";
+  const Result<bool> is_decided = files_->Exists(replacement);
+  if (!is_decided) return is_decided.error();
+  return *is_decided ? replacement : RowsPath(key);
+}
+
+Result<std::string> OfflineFileDisk::NewScratchDirectory() {
+  const std::string directory = scratch_.emplace_back(rows_.FreshName());
+  Status status = files_->RemoveTree(directory);
+  if (status) status = MakeDirectories(*files_, directory);
+  if (!status) return status.error();
+  return directory;
+}
+
+Status OfflineFileDisk::CorrectCurrentIn(const std::string& directory) {
+  const Result<std::optional<std::string>> correct = FindCorrectCurrent(*files_, directory);
+  if (!correct) return correct.error();
+  const std::optional<std::string>& text = *correct;
+  return text ? ReplaceFile(*files_, directory + "/CURRENT", *text) : Status();
+}
+
+// The directory itself, or a corrected copy. In that case it sets `bad`.
+Result<std::string> OfflineFileDisk::WithCorrectCurrent(const std::string& directory,
+                                                        std::optional<Error>& bad) {
+  const Result<std::optional<std::string>> correct = FindCorrectCurrent(*files_, directory);
+  if (!correct) return correct.error();
+  if (!*correct) return directory;
+  bad = Error(Errc::kCorruption, directory + "/CURRENT is missing or does not name the manifest");
+  Result<std::string> copy = NewScratchDirectory();
+  if (!copy) return copy;
+  Status status = CloneDatabase(*files_, directory, *copy);
+  if (status) status = CorrectCurrentIn(*copy);
+  if (!status) return status.error();
+  return copy;
+}
+
+std::unique_ptr<Engine> OfflineFileDisk::InMemoryOver(std::shared_ptr<RocksDatabase> stored) {
+  LazyDatabase::Options options{path_, path_ + "/staging", shared_, pools_,
+                                stored ? stored->use() : std::make_shared<RowsUse>()};
+  options.limits.open_at_bytes = UINT64_MAX;
+  return NewLazyEngine(
+      std::make_shared<LazyDatabase>(std::move(options), nullptr, std::move(stored)),
+      std::make_shared<LazyDatabases>());
+}
+
+Result<OfflineDisk::Rows> OfflineFileDisk::ReadRows(ReplicaKey key) {
+  if (!had_rows_) return Error(Errc::kCorruption, path_ + "/rows is missing");
+  Result<std::string> directory = FindRows(key);
+  if (!directory) return directory.error();
+  const Result<std::vector<std::string>> names = ListIfPresent(*files_, *directory);
+  if (!names) return names.error();
+  Rows rows;
+  if (!HoldsDatabase(*names)) {
+    rows.engine = NewEmptyRows();
+    return rows;
+  }
+  const std::string original = *directory;
+  directory = WithCorrectCurrent(original, rows.bad_current);
+  if (!directory) return directory.error();
+  if (!rows.bad_current && std::ranges::count(*names, "CURRENT") == 0) {
+    return Error(Errc::kCorruption, original + "/CURRENT is missing");
+  }
+  auto database = OpenDamagedRocksDatabase(*directory, shared_);
+  if (!database) return database.error();
+  if (const Status verified = (*database)->Verify(); !verified) {
+    if (verified.error() != Errc::kCorruption) return verified.error();
+    rows.bad_file = verified.error();
+  }
+  rows.engine = InMemoryOver(*std::move(database));
+  return rows;
+}
+
+Status OfflineFileDisk::ReplaceRows(ReplicaKey key,
+                                    const std::function<Status(const RowSink&)>& fill) {
+  constexpr std::uint64_t kFlushBytes = std::uint64_t{32} << 20;
+  if (const Status prepared = PrepareRows(); !prepared) return prepared.error();
+  const Result<std::string> staged = NewScratchDirectory();
+  if (!staged) return staged.error();
+  {
+    const auto opened = OpenRocksDatabase(*staged, /*create=*/true, shared_);
+    if (!opened) return opened.error();
+    RocksDatabase& database = **opened;
+    Status status = fill([&database](std::string_view row_key, std::string_view value) {
+      const RowChange row{row_key, value};
+      const Status written = database.Write({&row, 1});
+      return written && database.unflushed_bytes() >= kFlushBytes ? database.Flush() : written;
+    });
+    if (status) status = database.Flush();
+    if (!status) return status;
+  }
+  if (const Status synced = files_->SyncDirectory(*staged); !synced) return synced.error();
+  const auto replaced = rows_.Replace(key, *staged);
+  return replaced ? Status() : replaced.error();
+}
+
+Status OfflineFileDisk::WriteMeta(const std::string& directory, bool create) {
+  const auto facts = FileDiskFacts::Open(directory, create, shared_);
+  return facts ? (*facts)->PutAll({meta_.begin(), meta_.end()}) : facts.error();
+}
+
+Status OfflineFileDisk::SaveMeta() {
+  if (meta_was_read_) {
+    const Status corrected = CorrectCurrentIn(meta_path_);
+    return corrected ? WriteMeta(meta_path_, /*create=*/false) : corrected;
+  }
+  const Result<std::string> staged = NewScratchDirectory();
+  if (!staged) return staged.error();
+  const Result<std::string> discarded = NewScratchDirectory();
+  if (!discarded) return discarded.error();
+  Status status = WriteMeta(*staged, /*create=*/true);
+  if (status) status = files_->SyncDirectory(*staged);
+  if (status && MayExist(*files_, meta_path_)) {
+    status = files_->Rename(meta_path_, *discarded + "/meta");
+  }
+  if (status) status = files_->Rename(*staged, meta_path_);
+  return status ? files_->SyncDirectory(path_) : status;
+}
+
+}  // namespace
+
+Result<std::unique_ptr<OfflineDisk>> OpenOfflineDisk(const std::string& path,
+                                                     std::shared_ptr<Files> files) {
+  // Reading the identity would make a new store of an empty directory.
+  const Result<bool> has_identity = files->Exists(path + "/IDENTITY");
+  if (!has_identity) return has_identity.error();
+  if (!*has_identity && MayExist(*files, path + "/rows") &&
+      !MayExist(*files, path + "/IDENTITY.new")) {
+    return Error(Errc::kCorruption, path + "/IDENTITY is missing");
+  }
+  if (!*has_identity) {
+    return Error(Errc::kInvalidArgument, path + " contains no node data to recover; check --data");
+  }
+  auto lock = LockDirectory(*files, path);
+  if (!lock) return lock.error();
+  if (const Status sound = FailureMark(path, files).Check(); !sound) return sound.error();
+  const Result<DiskIdentity> identity = ReadIdentity(*files, path);
+  if (!identity) return identity.error();
+  DECREE_CHECK(!identity->fresh);
+  FileLogOptions log_options;
+  log_options.directory = path + "/log";
+  log_options.create = false;
+  log_options.files = files;
+  Result<std::unique_ptr<FileLog>> log = FileLog::Open(std::move(log_options));
+  if (!log) return log.error();
+  auto disk = std::make_unique<OfflineFileDisk>(path, std::move(files), *std::move(lock), *identity,
+                                                *std::move(log));
+  if (const Status loaded = disk->Load(); !loaded) return loaded.error();
+  return std::unique_ptr<OfflineDisk>(std::move(disk));
+}
+
+}  // namespace decree::store

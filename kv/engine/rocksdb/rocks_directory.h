@@ -1,0 +1,31 @@
+// The files of a closed RocksDB database, handled without RocksDB. A missing directory counts as an
+// empty one.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "kv/fs/files.h"
+
+namespace decree::store {
+
+bool IsDataFile(const std::string& name);  // a table or a blob file
+
+// Whether these are the files of a database whose creation was completed. One that was being
+// created when the power went has neither a CURRENT file nor a table. One that lost its CURRENT
+// file still has its tables, and is damaged.
+bool HoldsDatabase(const std::vector<std::string>& names);
+
+Result<std::vector<std::string>> ListIfPresent(Files& files, const std::string& directory);
+
+// What CURRENT should hold, if it does not name the only manifest. Otherwise none.
+Result<std::optional<std::string>> FindCorrectCurrent(Files& files, const std::string& directory);
+
+// Opens every file for writing and reads it to its end.
+Status ReadAllFiles(Files& files, const std::string& directory);
+
+// Makes a durable copy. Tables and blob files never change, so they are hard links if possible.
+Status CloneDatabase(Files& files, const std::string& from, const std::string& to);
+
+}  // namespace decree::store
