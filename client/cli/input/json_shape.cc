@@ -151,6 +151,13 @@ bool IsJsonRecordLine(std::string_view line, const InputOptions& options) {
          HasRecordField(FirstItem(splitter, line), options);
 }
 
+bool EndsInFirstMember(std::string_view text) {
+  const std::size_t start = text.find_first_not_of("\xEF\xBB\xBF \t\r\n");
+  if (start == std::string_view::npos || text[start] != '{') return false;
+  JsonSplitter splitter(JsonLayout::kValues);
+  return FirstItem(splitter, text.substr(start)).fields.empty() && splitter.items().empty();
+}
+
 Result<JsonShape> DetectJsonShape(const Sample& sample, const InputOptions& options) {
   JsonShape shape;
   if (options.format == FileFormat::kEtcd || options.format == FileFormat::kConsul) {

@@ -21,4 +21,7 @@ bool IsJson(const Sample& sample, const InputOptions& options);
 bool IsJsonRecordLine(std::string_view line, const InputOptions& options);
 Result<JsonShape> DetectJsonShape(const Sample& sample, const InputOptions& options);
 
+// Whether `text` ends within the first member of a JSON object, and so shows nothing of its shape.
+bool EndsInFirstMember(std::string_view text);
+
 }  // namespace decree::cli::input

@@ -18,6 +18,8 @@ namespace {
 using text::Encoding;
 
 constexpr std::size_t kSampleBytes = std::size_t{1} << 20;
+// Holds the largest value with every byte escaped, and the names that follow it.
+constexpr std::size_t kLongSampleBytes = 8 * kSampleBytes;
 
 // Whether the start of a live feed is read in the same way whatever follows it, unless that is a
 // fault. Only then are records written before the sample is complete.
@@ -111,6 +113,12 @@ Status RecordReader::Open(text::ByteSource& bytes, const InputOptions& options) 
     head = text::ReadHead(*gzip_, kSampleBytes);
   }
   if (!head) return head.error();
+  if (head->bytes.size() == kSampleBytes && EndsInFirstMember(head->bytes)) {
+    const auto more = text::ReadHead(gzip_ ? *gzip_ : bytes, kLongSampleBytes - kSampleBytes);
+    if (!more) return more.error();
+    head->bytes += more->bytes;
+    head->complete = more->complete;
+  }
   sample_bytes_ = head->bytes.size();
   sample_is_all_ = head->complete;
   const auto encoding = ChooseEncoding(*head, options, state_.notes);

@@ -120,6 +120,13 @@ TEST(RecordReaderTest, WarnsAboutAPossibleHeaderUnlessLaterRowsResembleIt) {
   }
 }
 
+TEST(RecordReaderTest, AFirstMemberOfOneMebibyteDoesNotHideTheShape) {
+  const std::string large(std::size_t{1} << 20, 'v');
+  ExpectPairs(R"({"a":")" + large + R"(","b":"1"})", {{"a", large}, {"b", "1"}});
+  ExpectPairs(R"({"value":")" + large + R"(","key":"a"})", {{"a", large}});
+  ExpectPairs(R"({"note":")" + large + R"(","key":"a","value":"1"})", {{"a", "1"}});
+}
+
 TEST(RecordReaderTest, NamesTheMembersBesideAnArrayOfRecords) {
   EXPECT_THAT(ExpectPairs(R"({"name":"app","tags":[{"key":"env","value":"prod"}],"port":80})",
                           {{"env", "prod"}}),
