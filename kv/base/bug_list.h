@@ -59,7 +59,7 @@
   BUG(REVERSE_SCAN_IGNORES_AFTER, "reads", "kv/routing/key_scan.cc",                              \
       "a reverse scan with an end starts there again on every page")                              \
   BUG(INTERRUPTED_READ_IS_ABSENT, "reads", "server/node/read/read_executor.cc",                   \
-      "a read that a move or a snapshot install interrupts finds no key (S1)")                    \
+      "a read that a move, a split or a transfer interrupts finds no key (S1)")                   \
   BUG(SCAN_SKIPS_DROPPED_ROWS, "reads", "server/node/read/scan_merge.cc",                         \
       "a shard's page continues after the rows that the merge dropped")                           \
   BUG(LEASE_KEPT_AT_TRANSFER, "lease", "consensus/transfer.cc",                                   \

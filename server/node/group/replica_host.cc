@@ -43,7 +43,7 @@ ReplicaHost::ReplicaHost(HostEnv& env, ReplicaDriver& driver, ReplicaService& se
       receiver_(context_, *this, *replica_, disk()),
       log_search_(context_, *replica_) {
   log_.Open();
-  if (recovered.transferred) log_search_.OnSnapshotInstalled();
+  if (recovered.transferred) log_search_.OnTransferInstalled();
   // The stored watermark is a slot behind the last vote of an idle shard. Later votes may never be
   // chosen, and new marks may then take their slots.
   const Slot chosen = replica_->chosen();

@@ -7,8 +7,9 @@
 //
 //   receive -> tick -> apply and confirm reads -> propose -> publish
 //
-// The replica is stepped only in the first four phases, and the messages leave after the last. So
-// local readers know of every slot and lease that a peer can have heard about.
+// Its output is carried out only in the first four phases, and the messages leave after the last.
+// So local readers know of every slot and lease that a peer can have heard about. Between passes, a
+// transfer may apply the slots that are already chosen.
 //
 // A closed host sends and persists nothing. All calls are made on one worker.
 #pragma once

@@ -18,7 +18,7 @@ namespace decree::node {
 class ReplicaService {
  public:
   // ---- one pass of an open host, in this order ----
-  // Only if a deadline has passed.
+  // Only in some passes: at least in the first, and once a deadline has passed.
   virtual void OnTick() = 0;
   virtual void BeforeApply() {}
   // Repeated, in turn with applying, while it returns true: the replica was asked for a read.

@@ -13,7 +13,6 @@
 #include <utility>
 
 #include "kv/base/bug.h"
-#include "kv/base/mark.h"
 #include "kv/state/kv_reads.h"
 #include "kv/state/kv_rows.h"
 
@@ -154,7 +153,6 @@ std::function<void(ReadExecutor::Body)> ReadExecutor::Defer(const RowSource& row
     reply(respond_(admitted.error()));
     return nullptr;
   }
-  SOMETIMES(read_in_background);
   const std::uint64_t id = ++last_id_;
   pending_.emplace_hint(pending_.end(), id,
                         Pending{std::move(reply), rows.shard(), env_.executor().Now()});

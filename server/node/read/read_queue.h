@@ -59,8 +59,8 @@ class ReadQueue {
   // Runs the reads for which replicated time has become current. True: others need a new batch.
   bool ResumeCurrent();
 
-  void Refuse(
-      const RpcResponse& answer);  // the reads that have not gone on to a lock or to the disk
+  // The reads that have not gone on to a lock or to the disk.
+  void Refuse(const RpcResponse& answer);
   bool HasWaiting() const;
   std::uint64_t operations() const { return operations_; }
 

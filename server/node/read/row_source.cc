@@ -20,7 +20,8 @@ store::OwnKeysView OwnKeysOf(const PinnedView& pinned) {
 RpcResponse LiveRows::ResponseOf(Result<std::string> body) const {
   RpcResponse response = context_.AnswerFrame();
   // Or a caller would stay with a former leader for as long as that holds a read lease.
-  if (context_.follows()) response.leader = context_.Refusal().leader;
+  const bool busy = !body && body.error() == Errc::kBusy;
+  if (context_.follows() && !busy) response.leader = context_.Refusal().leader;
   if (body) {
     response.body = *std::move(body);
   } else {
@@ -46,6 +47,7 @@ Status LiveRows::AdmitBackgroundRead(std::size_t pending) const {
   if (context_.follows() && context_.ReadsHang()) {
     return Error(Errc::kUnavailable, "reads from this replica's disk hang");
   }
+  SOMETIMES(read_in_background);
   return {};
 }
 

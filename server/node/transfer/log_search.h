@@ -17,7 +17,7 @@ class LogSearch {
   LogSearch(const ReplicaContext& context, const consensus::Replica& replica)
       : context_(context), replica_(replica) {}
 
-  void OnSnapshotInstalled() { after_snapshot_ = true; }
+  void OnTransferInstalled() { after_snapshot_ = true; }
   // Call this for every message that arrives, even if there is no memory to process it.
   void OnMessage(const consensus::Message& message);
   // Call this whenever consensus asks for a snapshot. It returns the requests to send instead,

@@ -1,6 +1,8 @@
 // Reads and writes of a shard whose rows are on disk only.
 #include <gtest/gtest.h>
 
+#include "consensus/split.h"
+#include "kv/api/split.h"
 #include "server/node/worker/kv_shard.h"
 #include "tests/node/host_cluster.h"
 
@@ -141,6 +143,33 @@ TEST_F(ColdRowsTest, ClosingAnswersPendingReadsOnce) {
   ASSERT_TRUE(get->has_value());
   EXPECT_EQ((*get)->code, Errc::kUnavailable);
   cluster_.executor().RunFor(1s);
+}
+
+// The rows that the read would find may be removed meanwhile.
+TEST_F(ColdRowsTest, ASplitRefusesAPendingReadAndAWaitingPinAtOnce) {
+  HostNode& follower = cluster_.Follower();
+  cluster_.executor().RunFor(1s);
+  follower.cut_off = true;
+  follower.read_delay = 500ms;
+  Answer read;
+  follower.shard->reads().Read(ReadRequest{"a", Consistency::kStale}, Into(read));
+  Answer pin;
+  follower.shard->pinner().WhenApplied(
+      Slot{1000}, [](RpcReply&& /*reply*/) { ADD_FAILURE(); }, Into(pin));
+  ASSERT_FALSE(read->has_value() || pin->has_value());
+
+  const ShardRange range{HostCluster::kShard, 3, 2};
+  const Slot slot = follower.host->replica().chosen().Next();
+  const consensus::Decree split = consensus::MakeSplit({}, range, {{ReplicaId{9}, NodeId{1}}}, {});
+  follower.host->Receive({HostCluster::kShard,
+                          {leader_->host->key().replica, leader_->node()},
+                          {follower.host->key().replica, follower.node()},
+                          consensus::Learned{{}, slot, slot, {split}}});
+  cluster_.executor().RunFor(10ms);
+  for (const Answer& answer : {read, pin}) {
+    EXPECT_EQ(RangeInRefusal(answer->value_or(RpcResponse())), range.Lower());
+  }
+  cluster_.executor().RunFor(2s);  // the read ends, and Into would notice a second response
 }
 
 TEST_F(ColdRowsTest, TheQueueOfReadsIsBounded) {
