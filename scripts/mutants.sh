@@ -48,6 +48,7 @@ declare -A tests=(
   [HISTORY_SURVIVES_A_RESTORE]=${scenario/Split/Watch}ACursorOf*
   [RENEWED_FENCE_HAS_HELD]="build-bugs/tests/client/cli_test --gtest_filter=BackupFenceTest.*"
   [HOLDER_COUNTS_FROM_ANSWER]="build-bugs/tests/embedding/embedding_test --gtest_filter=*.ALate*"
+  [SALVAGE_WITHOUT_CONSENT]="build-bugs/tests/embedding/embedding_test --gtest_filter=*.OnlyCons*"
   [SNAPSHOT_CHECKS_LOCKS_AT_PIN]="build-bugs/txn-check snapshot"
   [SNAPSHOT_IGNORES_VERSION]=${scenario/Split/Snapshot}HoldsNoWrite*
   [SNAPSHOT_CONFIRMS_AT_PIN]=${scenario/Split/Snapshot}HoldsNoWrite*

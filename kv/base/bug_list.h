@@ -435,6 +435,8 @@
       "the read snapshot of a tag does not wait for a prepared write")                            \
   BUG(SNAPSHOT_LOSES_SPLIT_ROWS, "test", "server/node/read_snapshot/view_pinner.cc",              \
       "a split's compaction removes rows that a read snapshot needs (X28)")                       \
+  BUG(SALVAGE_WITHOUT_CONSENT, "test", "server/node/control/recovery/salvage.cc",                 \
+      "a dry run gives up the damaged shards of a single node")                                   \
   BUG(SECOND_MOVE_TAKEN, "placement", "rebalance/placement/placement_moves.cc",                   \
       "a second move of a shard is taken beside the one that runs")                               \
   BUG(PLACEMENT_STAYS_AT_THREE, "test", "rebalance/placement/placement.cc",                       \

@@ -18,12 +18,17 @@ namespace decree::store {
 
 using RowSink = std::function<Status(std::string_view key, std::string_view value)>;
 
+// Views of parts of a replica's rows. Their keys may be deleted and their values outdated.
+using PartialViews = std::vector<std::unique_ptr<RowView>>;
+
 class OfflineDisk : public Disk {
  public:
   struct Rows {
     std::unique_ptr<Engine> engine;    // a read that needs a damaged file fails with kCorruption
     std::optional<Error> bad_current;  // they were opened through the only manifest instead
     std::optional<Error> bad_file;     // a table or blob file
+    // The writes in memory so far and, if a table is damaged, the others. Set with `bad_file`.
+    std::function<Result<PartialViews>()> intact_parts;
   };
 
   // ---- reading ----

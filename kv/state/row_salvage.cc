@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <bitset>
 #include <deque>
+#include <iterator>
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -59,6 +61,12 @@ class ReadableRowSearch {
     return {};
   }
 
+  // Whether Run has passed the row to the sink, or has seen that it does not exist.
+  bool Covers(std::string_view key) const {
+    const auto after = covered_.upper_bound(key);
+    return after != covered_.begin() && key < std::prev(after)->second;
+  }
+
  private:
   static constexpr std::size_t kMaxProbes = 256;  // while halving one gap
   static constexpr std::size_t kAssumedKeyBytes = 64;
@@ -111,13 +119,28 @@ class ReadableRowSearch {
   // gap.
   Result<bool> Probe(KeyInterval keys) {
     const std::uint64_t rows_before = rows_;
+    const KeyInterval whole = keys;
     Status read = ReadFromOneEnd(keys, /*reverse=*/false);
     if (IsDamage(read)) read = ReadFromOneEnd(keys, /*reverse=*/true);
+    if (!read && !IsDamage(read)) return read.error();
+    Cover(whole.from, read ? whole.end : keys.from);
     if (read) return false;
-    if (!IsDamage(read)) return read.error();
+    Cover(keys.end, whole.end);
     if (rows_ == rows_before) return true;
     gaps_.push_back(std::move(keys));
     return false;
+  }
+
+  // Keeps the intervals disjoint. A gap is probed many times, so they are also merged.
+  void Cover(std::string from, std::string end) {
+    if (from >= end) return;
+    auto each = covered_.upper_bound(from);
+    if (each != covered_.begin() && std::prev(each)->second >= from) --each;
+    for (; each != covered_.end() && each->first <= end; each = covered_.erase(each)) {
+      from = std::min(from, each->first);
+      end = std::max(end, each->second);
+    }
+    covered_.emplace(std::move(from), std::move(end));
   }
 
   bool IsDamage(const Status& read) const {
@@ -146,6 +169,7 @@ class ReadableRowSearch {
   const std::string_view prefix_;
   const RowSink& sink_;
   std::vector<KeyInterval> gaps_;
+  std::map<std::string, std::string, std::less<>> covered_;  // the end of each interval, by start
   std::uint64_t rows_ = 0;
   std::size_t longest_ = 0;
   std::bitset<256> seen_bytes_;
@@ -162,11 +186,26 @@ Status CopyAllRows(const RowView& view, const RowSink& sink) {
   return cursor->status();
 }
 
-Status CopyReadableRows(const RowView& view, std::string_view prefix, const RowSink& sink) {
-  return ReadableRowSearch(view, prefix, sink).Run();
+Status CopyReadableRows(const RowView& view, std::string_view prefix, const RowSink& sink,
+                        const PartialViews& parts) {
+  ReadableRowSearch search(view, prefix, sink);
+  Status status = search.Run();
+  std::set<std::string> tried;
+  const RowSink get = [&](std::string_view key, std::string_view /*maybe_outdated*/) -> Status {
+    if (search.Covers(key) || !tried.emplace(key).second) return {};
+    const StoredRow row = view.Get(key);
+    if (!row) return row.error() == Errc::kCorruption ? Status() : row.error();
+    const std::optional<std::string>& value = *row;
+    return value ? sink(key, *value) : Status();
+  };
+  for (const auto& part : parts) {
+    if (status) status = ReadableRowSearch(*part, prefix, get).Run();
+  }
+  return status;
 }
 
-Result<std::uint64_t> SalvageShard(const RowView* view, MachineFacts facts, const RowSink& sink) {
+Result<std::uint64_t> SalvageShard(const RowView* view, MachineFacts facts, const RowSink& sink,
+                                   const PartialViews& parts) {
   DECREE_CHECK(facts.keys == 0 && facts.data_bytes == 0 && !facts.limits && !facts.apply_hash);
   const auto add_key = [&](std::string_view row_key, std::string_view value) -> Status {
     const std::string_view key = row_key.substr(1);
@@ -180,9 +219,9 @@ Result<std::uint64_t> SalvageShard(const RowView* view, MachineFacts facts, cons
   };
   Status status;
   if (view != nullptr) {
-    status = CopyReadableRows(*view, DataKey({}), add_key);
-    if (status) status = CopyReadableRows(*view, kIntentPrefix, sink);
-    if (status) status = CopyReadableRows(*view, kDecisionPrefix, sink);
+    status = CopyReadableRows(*view, DataKey({}), add_key, parts);
+    if (status) status = CopyReadableRows(*view, kIntentPrefix, sink, parts);
+    if (status) status = CopyReadableRows(*view, kDecisionPrefix, sink, parts);
   }
   for (const RowWrite& row : {FactsRow(facts), ClockOffsetRow(facts.clock_offset_ms)}) {
     if (status && row.value) status = sink(row.key, *row.value);

@@ -140,7 +140,8 @@ class _Store:
         sizes = collections.Counter(self.shard_of.values())
         named = {int(shard): sizes[int(shard)] if amount == "all" else int(amount)
                  for shard, amount in re.findall(r"shard (\d+) loses (all|\d+) ", report)}
-        expect(collections.Counter(self.shard_of[key] for key in lost) == named,
+        expect(collections.Counter(self.shard_of[key] for key in lost)
+               == +collections.Counter(named),
                f"{len(lost)} keys are lost after:\n{report}")
         for key in {self.shard_of[key]: key for key in lost}.values():
             answer = self.call("PUT", key, self.values[key].encode())
@@ -212,6 +213,39 @@ def test_only_the_keys_in_a_damaged_block_or_blob_file_are_lost(cluster):
         damage(_newest(store.rows(0), pattern))
         report = store.salvage(store.rows(0))
         expect(0 < len(store.expect_values(report)) <= most, report)
+
+
+def test_each_key_that_a_get_still_finds_is_saved(cluster):
+    store = _Store(cluster, 1)
+    # The older table has only replaced values, but its damaged block stops every scan.
+    _flip(min(store.rows(0).glob("*.sst")), 0.3)
+    report = store.salvage(store.rows(0))
+    expect(not store.expect_values(report), report)
+
+    # Only the log has these writes. Some of them lie in the range of the damaged block.
+    store.reset()
+    store.node.start()
+    for key in list(store.values)[::4]:
+        store.values[key + "a"], store.shard_of[key + "a"] = "new", 0
+        expect(store.call("PUT", key + "a", b"new").status == 201, key)
+        expect(store.call("DELETE", key).status < 300, key)
+        del store.values[key]
+    store.node.kill()
+    _flip(_newest(store.rows(0), "*.sst"), 0.3)
+    lost = store.expect_values(store.salvage(store.rows(0)))
+    expect(lost and not any(key.endswith("a") for key in lost), f"{sorted(lost)} are lost")
+
+
+def test_a_damaged_log_or_identity_is_refused_and_left_as_it_is(cluster):
+    store = _Store(cluster, 1)
+    for pattern in ("log/*.log", "IDENTITY"):
+        for damage in (_empty, _cut, os.remove):
+            store.reset()
+            damage(_newest(store.folder, pattern))
+            before = store.files("rows", "meta", "log", "damaged")
+            store.expect_refusal()
+            expect("restore a backup" in store.recover("--accept-loss", status=1), pattern)
+            expect(store.files("rows", "meta", "log", "damaged") == before, f"{pattern}: changed")
 
 
 def test_all_shards_are_lost_twice(cluster):

@@ -8,11 +8,13 @@
 #include <utility>
 
 #include "kv/base/check.h"
+#include "kv/engine/layered_view.h"
 #include "kv/engine/rocksdb/file_disk_facts.h"
 #include "kv/engine/rocksdb/file_disk_failure.h"
 #include "kv/engine/rocksdb/file_disk_identity.h"
 #include "kv/engine/rocksdb/file_disk_rows.h"
 #include "kv/engine/rocksdb/rocks_directory.h"
+#include "kv/engine/rocksdb/rocks_view.h"
 #include "kv/fs/file_limit.h"
 #include "kv/wal/shard_log.h"
 
@@ -24,6 +26,20 @@ std::shared_ptr<RocksShared> MakeOfflineShared(std::shared_ptr<Files> files) {
   options.block_cache_bytes = std::uint64_t{8} << 20;
   options.files = std::move(files);
   return std::make_shared<RocksShared>(options);
+}
+
+std::unique_ptr<Engine> EngineOf(std::shared_ptr<LazyDatabase> database) {
+  return NewLazyEngine(std::move(database), std::make_shared<LazyDatabases>());
+}
+
+Result<PartialViews> IntactPartsOf(LazyDatabase& database) {
+  const LazyDatabase::Layers layers = database.layers();
+  Result<std::unique_ptr<RowView>> tables = NewViewOfIntactTables(layers.read_only);
+  if (!tables) return tables.error();
+  PartialViews parts;
+  parts.push_back(std::make_unique<LayeredView>(RowLayers{RowLayer{layers.changes}}, nullptr));
+  if (*tables) parts.push_back(*std::move(tables));
+  return parts;
 }
 
 class OfflineFileDisk final : public OfflineDisk {
@@ -97,7 +113,7 @@ class OfflineFileDisk final : public OfflineDisk {
   std::string RowsPath(ReplicaKey key) const override { return rows_.RowPath(key); }
 
   Result<Rows> ReadRows(ReplicaKey key) override;
-  std::unique_ptr<Engine> NewEmptyRows() override { return InMemoryOver(nullptr); }
+  std::unique_ptr<Engine> NewEmptyRows() override { return EngineOf(InMemoryOver(nullptr)); }
   Status CheckAccess(ReplicaKey key) override {
     const Result<std::string> directory = FindRows(key);
     return directory ? ReadAllFiles(*files_, *directory) : directory.error();
@@ -133,7 +149,7 @@ class OfflineFileDisk final : public OfflineDisk {
   Result<std::string> NewScratchDirectory();
   Status CorrectCurrentIn(const std::string& directory);
   Result<std::string> WithCorrectCurrent(const std::string& directory, std::optional<Error>& bad);
-  std::unique_ptr<Engine> InMemoryOver(std::shared_ptr<RocksDatabase> stored);
+  std::shared_ptr<LazyDatabase> InMemoryOver(std::shared_ptr<RocksDatabase> stored);
   Status ReadMeta();
   Status WriteMeta(const std::string& directory, bool create);
 
@@ -237,13 +253,11 @@ Result<std::string> OfflineFileDisk::WithCorrectCurrent(const std::string& direc
   return copy;
 }
 
-std::unique_ptr<Engine> OfflineFileDisk::InMemoryOver(std::shared_ptr<RocksDatabase> stored) {
+std::shared_ptr<LazyDatabase> OfflineFileDisk::InMemoryOver(std::shared_ptr<RocksDatabase> stored) {
   LazyDatabase::Options options{path_, path_ + "/staging", shared_, pools_,
                                 stored ? stored->use() : std::make_shared<RowsUse>()};
   options.limits.open_at_bytes = UINT64_MAX;
-  return NewLazyEngine(
-      std::make_shared<LazyDatabase>(std::move(options), nullptr, std::move(stored)),
-      std::make_shared<LazyDatabases>());
+  return std::make_shared<LazyDatabase>(std::move(options), nullptr, std::move(stored));
 }
 
 Result<OfflineDisk::Rows> OfflineFileDisk::ReadRows(ReplicaKey key) {
@@ -269,7 +283,9 @@ Result<OfflineDisk::Rows> OfflineFileDisk::ReadRows(ReplicaKey key) {
     if (verified.error() != Errc::kCorruption) return verified.error();
     rows.bad_file = verified.error();
   }
-  rows.engine = InMemoryOver(*std::move(database));
+  const std::shared_ptr<LazyDatabase> layered = InMemoryOver(*std::move(database));
+  rows.engine = EngineOf(layered);
+  if (rows.bad_file) rows.intact_parts = [layered] { return IntactPartsOf(*layered); };
   return rows;
 }
 

@@ -3,9 +3,11 @@
 #include <rocksdb/db.h>
 #include <rocksdb/iterator.h>
 #include <rocksdb/snapshot.h>
+#include <rocksdb/sst_file_reader.h>
 
 #include <algorithm>
 #include <array>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -42,11 +44,21 @@ StoredRow GetRow(const RocksDatabase& database, const rocksdb::ReadOptions& opti
   return std::optional<std::string>(std::move(value));
 }
 
+// A table's properties lack its file name, but these two identify it.
+using TableId = std::pair<std::string, std::uint64_t>;
+using TableIds = std::set<TableId>;
+
+TableId IdOf(const rocksdb::TableProperties& table) {
+  return {table.db_session_id, table.orig_file_number};
+}
+
 // Pins one moment of the database for a view and its cursors.
 class PinnedMoment {
  public:
-  PinnedMoment(std::shared_ptr<RocksDatabase> database, bool pinned)
+  PinnedMoment(std::shared_ptr<RocksDatabase> database, bool pinned,
+               std::shared_ptr<const TableIds> skipped)
       : database_(std::move(database)),
+        skipped_(std::move(skipped)),
         snapshot_(pinned ? database_->db().GetSnapshot() : nullptr) {
     DECREE_CHECK(snapshot_ == nullptr || snapshot_->GetSequenceNumber() > 0);  // rocks_sequence.h
   }
@@ -59,11 +71,15 @@ class PinnedMoment {
   rocksdb::ReadOptions options() const {
     rocksdb::ReadOptions options = IteratorOptions();
     options.snapshot = snapshot_;
+    if (skipped_) {
+      options.table_filter = [this](const auto& table) { return !skipped_->contains(IdOf(table)); };
+    }
     return options;
   }
 
  private:
   const std::shared_ptr<RocksDatabase> database_;
+  const std::shared_ptr<const TableIds> skipped_;  // by cursors; may be null
   const rocksdb::Snapshot* const snapshot_;
 };
 
@@ -137,8 +153,9 @@ class RocksCursor : public RowCursor {
 
 class RocksView : public RowView {
  public:
-  RocksView(std::shared_ptr<RocksDatabase> database, bool pinned)
-      : moment_(std::make_shared<PinnedMoment>(std::move(database), pinned)) {}
+  RocksView(std::shared_ptr<RocksDatabase> database, bool pinned,
+            std::shared_ptr<const TableIds> skipped = nullptr)
+      : moment_(std::make_shared<PinnedMoment>(std::move(database), pinned, std::move(skipped))) {}
   StoredRow Get(std::string_view key) const override {
     return GetRow(moment_->database(), moment_->options(), key, ReadMode::kBlocking);
   }
@@ -192,6 +209,23 @@ void TryGetRocksRows(const RocksDatabase& database, std::span<const std::string_
 
 std::unique_ptr<RowView> NewRocksView(std::shared_ptr<RocksDatabase> database, bool pinned) {
   return std::make_unique<RocksView>(std::move(database), pinned);
+}
+
+Result<std::unique_ptr<RowView>> NewViewOfIntactTables(std::shared_ptr<RocksDatabase> database) {
+  std::vector<rocksdb::LiveFileMetaData> tables;
+  database->db().GetLiveFilesMetaData(&tables);
+  auto damaged = std::make_shared<TableIds>();
+  for (const rocksdb::LiveFileMetaData& table : tables) {
+    rocksdb::SstFileReader reader(database->db().GetOptions());
+    const rocksdb::Status opened = reader.Open(table.db_path + table.name);
+    const Status verified =
+        ToStatus(opened.ok() ? reader.VerifyChecksum() : opened, database->path());
+    if (!verified && verified.error() != Errc::kCorruption) return verified.error();
+    if (!verified && opened.ok()) damaged->insert(IdOf(*reader.GetTableProperties()));
+  }
+  if (damaged->empty()) return std::unique_ptr<RowView>();
+  return std::unique_ptr<RowView>(
+      std::make_unique<RocksView>(std::move(database), /*pinned=*/false, std::move(damaged)));
 }
 
 }  // namespace decree::store

@@ -16,5 +16,8 @@ void TryGetRocksRows(const RocksDatabase& database, std::span<const std::string_
                      const Engine::KeyVisitor& visit);
 // The view and its cursors keep the database open. For `pinned`, see Engine::UnpinnedView.
 std::unique_ptr<RowView> NewRocksView(std::shared_ptr<RocksDatabase> database, bool pinned = true);
+// Of a read-only database. Its cursors leave out the tables with a damaged block, and so may show
+// outdated rows. Null: it can leave out none. A table that does not open still fails a cursor.
+Result<std::unique_ptr<RowView>> NewViewOfIntactTables(std::shared_ptr<RocksDatabase> database);
 
 }  // namespace decree::store

@@ -130,17 +130,19 @@ Result<InspectedReplica> InspectReplica(store::OfflineDisk& disk, const ReplicaS
   return replica;
 }
 
-Result<std::unique_ptr<store::Engine>> ReadInspectedRows(const InspectedReplica& replica) {
+Result<store::OfflineDisk::Rows> ReadInspectedRows(const InspectedReplica& replica) {
   DECREE_CHECK(replica.facts.has_value());
   store::OfflineDisk& disk = *replica.disk;
   const Result<consensus::Recovered> log = disk.log().Recover(replica.shell.key);
   if (!log) return log.error();
-  Result<std::unique_ptr<store::Engine>> rows = replica.repair == LosslessRepair::kReplayLog
-                                                    ? disk.NewEmptyRows()
-                                                    : disk.OpenRows(replica.shell.key);
+  using Rows = store::OfflineDisk::Rows;
+  Result<Rows> rows = replica.repair == LosslessRepair::kReplayLog
+                          ? Result<Rows>(Rows{.engine = disk.NewEmptyRows()})
+                          : disk.ReadRows(replica.shell.key);
   if (!rows) return rows;
   InspectedReplica again{.disk = &disk, .shell = replica.shell};
-  if (const Status replayed = Replay(**rows, *log, again); !replayed) return replayed.error();
+  const Status replayed = Replay(*rows->engine, *log, again);
+  if (!replayed) return replayed.error();
   return rows;
 }
 

@@ -42,6 +42,6 @@ struct InspectedReplica {
 Result<InspectedReplica> InspectReplica(store::OfflineDisk& disk, const ReplicaShell& shell);
 
 // The rows at the end of the replica's log. It must have `facts`.
-Result<std::unique_ptr<store::Engine>> ReadInspectedRows(const InspectedReplica& replica);
+Result<store::OfflineDisk::Rows> ReadInspectedRows(const InspectedReplica& replica);
 
 }  // namespace decree::node

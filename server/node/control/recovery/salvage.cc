@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "kv/base/bug.h"
 #include "kv/state/row_salvage.h"
 #include "server/node/control/recovery/salvage_report.h"
 
@@ -51,7 +52,7 @@ Status RepairWithoutLoss(const InspectedReplica& replica) {
   DECREE_CHECK(replica.repair == LosslessRepair::kCopyRows);
   return disk.ReplaceRows(key, [&](const store::RowSink& sink) -> Status {
     const auto rows = ReadInspectedRows(replica);
-    return rows ? store::CopyAllRows(*(*rows)->View(), sink) : rows.error();
+    return rows ? store::CopyAllRows(*rows->engine->View(), sink) : rows.error();
   });
 }
 
@@ -118,7 +119,8 @@ Result<SalvageOutcome> Salvage(const std::vector<store::OfflineDisk*>& disks,
   if (!outcome.lost.empty() && outcome.lost.front() != kPlacementShard) {
     outcome.report += kLossWarning;
   }
-  if (!options.accept_loss || !outcome.found_damage) return outcome;
+  const bool has_consent = options.accept_loss || DECREE_BUG(SALVAGE_WITHOUT_CONSENT);
+  if (!has_consent || !outcome.found_damage) return outcome;
 
   Status status = KeepDamagedFiles(node, *plan, outcome.report);
   if (status) status = CarryOut(node, *plan);

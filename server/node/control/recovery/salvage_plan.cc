@@ -249,9 +249,12 @@ Result<SalvagePlan> PlanSalvage(const InspectedNode& node,
 Result<std::uint64_t> BuildRows(const RebuiltShard& shard, const store::RowSink& sink) {
   DECREE_CHECK(shard.shard() != kPlacementShard);
   if (shard.source == nullptr) return store::SalvageShard(nullptr, shard.facts, sink);
-  const Result<std::unique_ptr<store::Engine>> rows = ReadInspectedRows(*shard.source);
+  const Result<store::OfflineDisk::Rows> rows = ReadInspectedRows(*shard.source);
   if (!rows) return rows.error();
-  return store::SalvageShard((*rows)->View().get(), shard.facts, sink);
+  const Result<store::PartialViews> parts =
+      rows->intact_parts ? rows->intact_parts() : store::PartialViews();
+  if (!parts) return parts.error();
+  return store::SalvageShard(rows->engine->View().get(), shard.facts, sink, *parts);
 }
 
 }  // namespace decree::node
