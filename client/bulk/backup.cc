@@ -44,7 +44,7 @@ std::optional<Result<BackupReport>> CopyCluster(const BackupRequest& request,
   if (!manifest) return manifest.error();
   return BackupReport{*std::move(manifest),     (*writer)->base(),   run.bytes_read(),
                       run.whole_transactions(), run.paused(),        run.refusals(),
-                      run.one_instant(),        run.instant_missed()};
+                      run.one_instant(),        run.instant_missed(), run.damaged()};
 }
 
 }  // namespace

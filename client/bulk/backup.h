@@ -7,6 +7,7 @@
 #include <map>
 #include <string>
 
+#include "client/bulk/frozen_files.h"
 #include "client/bulk/progress.h"
 #include "client/src/node_caller.h"
 #include "decree/backup.h"
@@ -32,6 +33,7 @@ struct BackupReport {
   std::map<std::uint32_t, std::string> refusals;  // why responding nodes gave no copy, by shard
   bool one_instant = false;
   bool instant_missed = false;  // although the cluster can give one
+  DamagedShards damaged;        // the backup holds none of these files
 };
 
 // `calls` and `db` must reach the same cluster. After an error, the same request resumes the

@@ -124,6 +124,7 @@ Status BackupCut::OpenCuts() {
     const std::shared_ptr<FrozenFiles> files = Files(shard);
     Status opened = files->OpenCut();
     if (!opened) sources_[shard].failed->Add(files->node());
+    if (files->unreadable()) sources_[shard].failed->AddDamage(files->node(), shards_[shard].id);
     return opened;
   });
 }

@@ -285,7 +285,10 @@ BackupRun::Outcome BackupRun::Copy(std::uint32_t shard, FrozenFiles& frozen,
   const PeriodicJob keep_alive(kCopyKeepAliveInterval, [&frozen] { frozen.KeepAlive(); });
   outcome.status = writer_.CopyShard(shard, source);
   // Damaged bytes may be its disk's: another replica has others.
-  if (!outcome.status && outcome.status.error() == Errc::kCorruption) outcome.source_failed = true;
+  if (!outcome.status && (outcome.status.error() == Errc::kCorruption || frozen.unreadable())) {
+    outcome.source_failed = true;
+    sources_[shard].failed->AddDamage(frozen.node(), ids_[shard].id);
+  }
   if (outcome.source_failed) sources_[shard].failed->Add(frozen.node());
   return outcome;
 }

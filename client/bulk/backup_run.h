@@ -42,6 +42,7 @@ class BackupRun {
 
   const ShardGaps& gaps() const { return gaps_; }
   const std::map<std::uint32_t, std::string>& refusals() const { return refusals_; }  // by id
+  DamagedShards damaged() const { return sources_.front().failed->damaged(); }
   std::uint64_t bytes_read() const { return bytes_read_; }  // from nodes
   // False: the backup may hold a part of a transaction.
   bool whole_transactions() const { return whole_transactions_; }

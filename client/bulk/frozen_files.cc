@@ -158,6 +158,7 @@ Result<std::unique_ptr<FrozenFiles>> FrozenFiles::Open(client::NodeCaller& calls
     const RpcResponse response =
         OpenOn(calls, shard, node, open, short_wait ? kOpenMs : kUnfencedOpenMs);
     if (IsStalled(response)) choice.failed->Add(node);
+    if (response.code == Errc::kCorruption) choice.failed->AddDamage(node, shard.id);
     auto frozen = DecodeResponse<Method::kBackupOpen>(response);
     if (response.code == Errc::kOk && frozen) {
       return std::unique_ptr<FrozenFiles>(new FrozenFiles(calls, shard, node, std::move(*frozen)));
@@ -252,6 +253,7 @@ Status FrozenFiles::OpenCut() {
   const RpcResponse response = OpenOn(calls_, shard_, node_, open);
   Result<FrozenShard> frozen = DecodeResponse<Method::kBackupOpen>(response);
   if (response.code != Errc::kOk || !frozen) {
+    unreadable_ = response.code == Errc::kCorruption;
     return Error(Errc::kUnavailable, "cannot open a snapshot of shard " + ToString(shard_.id) +
                                          " on node " + ToString(node_) + ": " +
                                          ToError(response).ToString());
@@ -291,6 +293,7 @@ Result<std::string> FrozenFiles::Read(const std::string& file, std::uint64_t off
     if (last == Errc::kNotFound) break;
     ++tries;
   }
+  if (last == Errc::kCorruption || last == Errc::kIo) unreadable_ = true;
   return Error(Errc::kUnavailable, "node " + ToString(node_) +
                                        " failed to send the files of shard " + ToString(shard_.id) +
                                        ": " + last.ToString());

@@ -2,10 +2,12 @@
 // (kv/api/backup.h). Blocking and thread-safe.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <map>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -17,12 +19,23 @@ namespace decree::bulk {
 // An election takes a second, a move's switch less: a shard that gives nothing for so long is down.
 inline constexpr std::chrono::seconds kShardOpenTimeout{30};
 
+// The shards whose files a node could not read, or sent with a wrong checksum.
+using DamagedShards = std::map<NodeId, std::set<ShardId>>;
+
 // The nodes that have failed as a source of any shard. Thread-safe.
 class FailedSources {
  public:
   void Add(NodeId node) {
     const std::lock_guard lock(mutex_);
     ranks_[node] = ++failures_;
+  }
+  void AddDamage(NodeId node, ShardId shard) {
+    const std::lock_guard lock(mutex_);
+    damaged_[node].insert(shard);
+  }
+  DamagedShards damaged() {
+    const std::lock_guard lock(mutex_);
+    return damaged_;
   }
   // 0 for a node that has not failed, and highest for the one that failed last.
   unsigned RankOf(NodeId node) {
@@ -42,6 +55,7 @@ class FailedSources {
   std::mutex mutex_;
   std::map<NodeId, unsigned> ranks_;
   unsigned failures_ = 0;
+  DamagedShards damaged_;
 };
 
 // Where to freeze a shard: on `wanted` if it has a replica, else rather on a follower than on the
@@ -81,6 +95,8 @@ class FrozenFiles {
   Status OpenCut();  // once, and before `files` is used
 
   NodeId node() const { return node_; }
+  // The node has said that it cannot read them.
+  bool unreadable() const { return unreadable_; }
   const std::vector<FrozenFile>& files() const { return frozen_.files; }
   // Some bytes from there on; none: the end of the file. Waits while the node has other things to
   // do.
@@ -96,6 +112,7 @@ class FrozenFiles {
   const ShardAtDepth shard_;
   const NodeId node_;
   FrozenShard frozen_;
+  std::atomic<bool> unreadable_ = false;
 };
 
 }  // namespace decree::bulk

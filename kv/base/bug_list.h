@@ -300,11 +300,21 @@
       "a shard splits although an old client was served (X24)")                                   \
   BUG(SICK_PEER_GETS_LEASES, "test", "server/node/group/lease_gate.cc",                           \
       "a leader grants read leases to a peer that is late or far")                                \
-  BUG(REPAIR_TAKES_OLD_SNAPSHOT, "test", "server/node/repair/replica_repair.cc",                  \
-      "damaged rows are replaced by a snapshot that lacks chosen slots")                          \
-  BUG(REPAIR_IGNORES_QUORUM, "test", "server/node/repair/replica_repair.cc",                      \
-      "a damaged replica closes for its repair although the shard needs its vote")                \
-  BUG(CUT_LINK_NOT_BYPASSED, "test", "server/node/worker/worker.cc",                              \
+  BUG(REPAIR_TAKES_OLD_SNAPSHOT, "test", "server/node/repair/repair_controller.cc",               \
+      "damaged rows are replaced by a copy from which the log does not lead on")                  \
+  BUG(REPAIR_IGNORES_QUORUM, "test", "server/node/repair/repair_controller.cc",                   \
+      "a damaged replica closes for its transfer although the shard needs its vote")              \
+  BUG(OUTRUN_COPY_INSTALLED, "test", "server/node/repair/repair_controller.cc",                   \
+      "a copy is installed although the log has been trimmed past it meanwhile")                  \
+  BUG(REPAIR_NEEDS_CURRENT_SOURCE, "test", "server/node/group/log_replay.cc",                     \
+      "a repair waits for a source that only the damaged replica could bring up to date")         \
+  BUG(VOTES_BEFORE_TRANSFER_KEPT, "test", "server/node/group/log_replay.cc",                      \
+      "after a crash, votes from before a transfer pass for chosen values (P5)")                  \
+  BUG(DAMAGED_REPLICA_TRIMS_LOG, "test", "server/node/group/log_truncator.cc",                    \
+      "a damaged replica drops the log that its repair needs")                                    \
+  BUG(BACKUP_HIDES_DAMAGE, "test", "kv/engine/rocksdb/rocks_snapshot.cc",                         \
+      "a node sends a damaged file to a backup and does not report it")                           \
+  BUG(CUT_LINK_NOT_BYPASSED, "test", "server/node/context/host_env.h",                            \
       "a node keeps sending requests over a link that it knows to be cut")                        \
   BUG(HOT_TAG_IGNORED, "test", "rebalance/planner/split_planner.cc",                              \
       "a shard splits for the load of one tag (X25)")                                             \

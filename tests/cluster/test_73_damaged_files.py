@@ -1,10 +1,11 @@
 """Damaged, short and missing table and blob files are repaired in place."""
+import json
 import os
 import random
 from pathlib import Path
 
 from harness import expect, wait_until
-from scenario import SLOW_ELECTIONS
+from scenario import SLOW_ELECTIONS, put
 
 GROUP = "hurt"
 
@@ -114,3 +115,73 @@ def test_a_replica_without_room_for_its_repair_stays_open(cluster):
     expect("has no room for a second copy" in node.log(9000), node.log(9000))
     cluster.nodes[1].kill()
     _expect_values(cluster.nodes[::2], values)
+
+
+def _one_table(cluster, nodes, shards=1):
+    """Rows that fill many blocks of one table in each replica."""
+    first = cluster.of(nodes, shards, *SLOW_ELECTIONS)[0]
+    first.set(rebalance="off")
+    wait_until("each node has the rows", lambda: all(
+        len(shard["replicas"]) == nodes for shard in cluster.shards()) and cluster.healthy(), 60)
+    values = {f"k{i:03}": random.randbytes(1000) for i in range(100 * shards)}
+    for key, value in values.items():
+        put(first, key, value)
+    cluster.cli("compact").check_returncode()
+    return values
+
+
+def _put_missed(node, values):
+    for i in range(5):
+        values[f"missed{i}"] = b"acknowledged"
+        put(node, f"missed{i}", b"acknowledged")
+
+
+def _leader_first(cluster):
+    leader = cluster.shards()[0]["leader"]
+    return sorted(cluster.nodes, key=lambda node: node.id != leader)
+
+
+def test_a_voter_that_cannot_apply_is_repaired_from_a_learner_that_is_behind(cluster):
+    values = _one_table(cluster, 2)
+    voter, learner = _leader_first(cluster)
+    learner.terminate()
+    _put_missed(voter, values)
+    voter.terminate()
+    _flip(_largest(voter, 0, "sst"))
+    voter.start()
+    touches = json.dumps({"ops": [{"op": "touch", "key": key, "ttl": "1h"} for key in values]})
+    wait_until("the apply fails", lambda: voter.call(
+        "POST", "/v1/batch?timeout=1s", touches) and "is damaged" in voter.log(9000), 60)
+    learner.start()
+    _await_repairs(cluster, [voter], 1)
+    _expect_values(cluster.nodes, values)
+
+
+def test_two_voters_are_repaired_from_one_that_is_behind(cluster):
+    values = _one_table(cluster, 3)
+    *damaged, behind = _leader_first(cluster)
+    behind.terminate()
+    _put_missed(damaged[0], values)
+    for node in damaged:
+        node.kill()
+        _shorten(_largest(node, 0, "sst"))
+    for node in (*damaged, behind):
+        node.start()
+    _await_repairs(cluster, damaged, 1)
+    _expect_values(cluster.nodes, values)
+
+
+def test_a_backup_warns_of_damage_and_has_it_repaired(cluster):
+    values = _one_table(cluster, 3)
+    # A backup prefers followers, and the leader is the one good source.
+    _, *followers = _leader_first(cluster)
+    for node in followers:
+        _flip(_largest(node, 0, "sst"))
+    done = cluster.cli("backup", cluster.path("backup"), seconds=120)
+    expect(done.returncode == 0, done)
+    named = [node for node in followers
+             if f"node {node.id} has damaged files of shard 0;".encode() in done.stderr]
+    expect(named, done.stderr)
+    wait_until("the repairs", lambda: all("was repaired" in node.log(9000) for node in named), 60)
+    verified = cluster.cli("backup", "verify", cluster.path("backup"))
+    expect(f"{len(values)} records".encode() in verified.stdout, verified)

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <fstream>
 #include <set>
 #include <string>
 #include <vector>
@@ -149,6 +150,19 @@ TEST_F(RocksIngestTest, ItReplacesAndDeletesStoredAndUnflushedRows) {
   EXPECT_TRUE(database->db().Get(earlier, LoadedKey(2), &value).ok());
   EXPECT_EQ(value, "stored");
   database->db().ReleaseSnapshot(before);
+}
+
+TEST_F(RocksIngestTest, ItReportsADamagedTableThatItWorksAround) {
+  Ingest(SortedLoad(0, noise));
+  for (const auto& file : std::filesystem::directory_iterator(dir.Sub("rows"))) {
+    if (file.path().extension() == ".sst" && file.file_size() > kLoadedKeys * noise.size())
+      std::fstream(file.path(), std::ios::in | std::ios::out).seekp(100) << "damage";
+  }
+  const auto reports = std::make_shared<int>();
+  database->use()->SetDamageListener([reports](const Error&) { ++*reports; });
+  EXPECT_TRUE(database->Ingest(RowTable(ChangesOf(SortedLoad(0))), dir.Sub("staging")));
+  EXPECT_GT(*reports, 0);
+  EXPECT_EQ(Stored(LoadedKey(0)), "value");
 }
 
 TEST_F(RocksIngestTest, LargeValuesReachBlobFiles) {

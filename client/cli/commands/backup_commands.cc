@@ -1,6 +1,7 @@
 // backup, backup verify
 #include <filesystem>
 #include <iostream>
+#include <utility>
 
 #include "client/bulk/backup.h"
 #include "client/bulk/shard_gaps.h"
@@ -57,6 +58,16 @@ void WarnOfPartialBackup(Context& context, const BackupManifest& manifest) {
               << "; it may hold a part of a transaction\n";
 }
 
+void WarnOfDamage(Context& context, const bulk::DamagedShards& damaged) {
+  for (const auto& [node, shards] : damaged) {
+    context.err << "decree: warning: node " << node.value << " has damaged files of shard"
+                << (shards.size() > 1 ? "s" : "");
+    const char* separator = " ";
+    for (const ShardId shard : shards) context.err << std::exchange(separator, ", ") << shard.value;
+    context.err << "; the backup holds none of them. Run `decree check`\n";
+  }
+}
+
 int Report(Context& context, const BackupOptions& options, const bulk::BackupReport& run) {
   const BackupManifest& manifest = run.manifest;
   const std::string& base = run.base;
@@ -64,6 +75,7 @@ int Report(Context& context, const BackupOptions& options, const bulk::BackupRep
   for (const auto& [shard, why] : run.refusals) {
     context.err << "decree: warning: cannot copy shard " << shard << ": " << Printable(why) << '\n';
   }
+  WarnOfDamage(context, run.damaged);
   const Sizes sizes = SizesOf(manifest);
   json::object answer{{"directory", options.directory},
                       {"shards", manifest.shards.size()},

@@ -66,7 +66,7 @@ bool FallsBehind(rocksdb::DB& db) {
 // flushes would make it rewrite all of level 1. Before a flush that may reach the count, this
 // merges the newest tables if that costs less than a quarter of the rewrite. They must be adjacent
 // in age, to keep the order of level 0.
-void MergeSmallTables(rocksdb::DB& db, RocksShared& shared) {
+void MergeSmallTables(rocksdb::DB& db, RocksShared& shared, RowsUse& use) {
   constexpr std::uint64_t kMaxBytes = std::uint64_t{4} << 20;  // the flush waits for the merge
   rocksdb::ColumnFamilyMetaData tables;
   db.GetColumnFamilyMetaData(&tables);
@@ -87,7 +87,7 @@ void MergeSmallTables(rocksdb::DB& db, RocksShared& shared) {
   std::optional<PacedScope> paced;
   if (!IsPaced()) paced.emplace(shared.scheduler(), [&shared] { return shared.FlushPriority(); });
   // A refusal changes nothing. An I/O error stops the database, and the flush reports it.
-  db.CompactFiles(options, names, /*output_level=*/0).PermitUncheckedError();
+  ReportIfUnreadable(use, db.CompactFiles(options, names, /*output_level=*/0), db.GetName());
 }
 
 Error EngineClosed(const RocksDatabase& database) {
@@ -106,10 +106,7 @@ class CompactionDamage : public rocksdb::EventListener {
   explicit CompactionDamage(std::shared_ptr<RowsUse> use) : use_(std::move(use)) {}
 
   void OnCompactionCompleted(rocksdb::DB* db, const rocksdb::CompactionJobInfo& job) override {
-    const bool unread = IsFailedTableRead(job.status);
-    if (!unread && !job.status.IsCorruption() && !job.status.IsPathNotFound()) return;
-    const Error error = RocksError(job.status, db->GetName());
-    if (unread || error == Errc::kCorruption) use_->OnReadError(error);
+    ReportIfUnreadable(*use_, job.status, db->GetName());
   }
 
  private:
@@ -242,7 +239,10 @@ Status RocksDatabase::Ingest(const RowTable& table, const std::string& staging) 
     // A lift may wait for the compactions of other replicas, and this thread serves all flushes.
     const std::unique_lock lock(last_level_mutex_, std::try_to_lock);
     if (!lock) return Write(rows);
-    status = Written(IngestRows(*db_, *shared_, rows, table.arrived_sorted(), staging));
+    const auto report = [this](const rocksdb::Status& read) {
+      ReportIfUnreadable(*use_, read, path_);
+    };
+    status = Written(IngestRows(*db_, *shared_, rows, table.arrived_sorted(), staging, report));
   }
   if (!status) {
     // A memtable needs no descriptor and reads no damaged table.
@@ -284,7 +284,7 @@ Status RocksDatabase::Flush(bool for_checkpoint) {
   if (Status idle = CheckNoFlushIsRetried(); !idle) return idle;
   const int trigger = Level0TriggerFor(for_checkpoint);
   if (unflushed_bytes() > 0 && !disk_full()) {
-    MergeSmallTables(*db_, *shared_);
+    MergeSmallTables(*db_, *shared_, *use_);
     if (Status raised = Written(sizing_.RaiseTrigger(trigger)); !raised) return raised;
   }
   const std::uint64_t before = written_bytes_;
@@ -428,6 +428,7 @@ Status RocksDatabase::FilterStep(FilterPass& pass) {
 
 Status RocksDatabase::CompactionResult(const rocksdb::Status& status) const {
   if (closing_) return EngineClosed(*this);
+  ReportIfUnreadable(*use_, status, path_);  // no listener hears of CompactFiles
   if (IsTableWithoutSpace(status)) {
     return Error(Errc::kNoSpace, path_ + ": compaction needs free space for the remaining keys");
   }
@@ -540,7 +541,8 @@ void RocksEngine::Checkpoint(SnapshotDone done) {
         if (!database->use()->engine_alive()) return (*shared_done)(EngineClosed(*database));
         if (Status flushed = database->Flush(/*for_checkpoint=*/true); !flushed)
           return (*shared_done)(flushed.error());
-        (*shared_done)(FreezeRocks(database->db(), directory, database->files(), removals));
+        (*shared_done)(
+            FreezeRocks(database->db(), directory, database->files(), removals, database->use()));
       });
   if (!queued) (*shared_done)(EngineClosed(*database_));
 }

@@ -27,24 +27,28 @@ RowSpan LeadingRowsOfOneKind(RowSpan rows) {
 }
 
 // None if a table cannot be read.
-std::optional<bool> HasKeysAmong(rocksdb::DB& db, RowSpan rows) {
+std::optional<bool> HasKeysAmong(rocksdb::DB& db, RowSpan rows,
+                                 const FailedReadListener& on_failed_read) {
   const std::string until = std::string(rows.back().key) + '\0';
   const rocksdb::Slice bound(until);
   rocksdb::ReadOptions options = IteratorOptions();
   options.iterate_upper_bound = &bound;
   const std::unique_ptr<rocksdb::Iterator> stored(db.NewIterator(options));
   stored->Seek(Slice(rows.front().key));
-  return stored->status().ok() ? std::optional(stored->Valid()) : std::nullopt;
+  if (stored->status().ok()) return stored->Valid();
+  on_failed_read(stored->status());
+  return std::nullopt;
 }
 
 // Every table rewrites the facts, so a file with both data and facts overlaps all others and has to
 // be compacted. Data that is compacted anyway shares the file, as RocksDB counts those of level 0.
-std::vector<RowSpan> SplitIntoFiles(rocksdb::DB& db, RowSpan rows, bool arrived_sorted) {
+std::vector<RowSpan> SplitIntoFiles(rocksdb::DB& db, RowSpan rows, bool arrived_sorted,
+                                    const FailedReadListener& on_failed_read) {
   const RowSpan data = LeadingRowsOfOneKind(rows);
   const RowSpan facts = rows.subspan(data.size());
   const bool apart = arrived_sorted && !facts.empty() &&
                      FitsLastLevel(db, data.front().key, data.back().key) &&
-                     !HasKeysAmong(db, data).value_or(true);
+                     !HasKeysAmong(db, data, on_failed_read).value_or(true);
   return apart ? std::vector{data, facts} : std::vector{rows};
 }
 
@@ -83,10 +87,10 @@ bool CanIngest(RowSpan rows) {
 }
 
 rocksdb::Status IngestRows(rocksdb::DB& db, RocksShared& shared, RowSpan rows, bool arrived_sorted,
-                           const std::string& staging) {
+                           const std::string& staging, const FailedReadListener& on_failed_read) {
   DECREE_CHECK(CanIngest(rows));
   static std::atomic<std::uint64_t> number{0};
-  const std::vector<RowSpan> parts = SplitIntoFiles(db, rows, arrived_sorted);
+  const std::vector<RowSpan> parts = SplitIntoFiles(db, rows, arrived_sorted, on_failed_read);
   const rocksdb::Options options = db.GetOptions();
   rocksdb::IngestExternalFileArg files;
   files.column_family = db.DefaultColumnFamily();
@@ -103,7 +107,9 @@ rocksdb::Status IngestRows(rocksdb::DB& db, RocksShared& shared, RowSpan rows, b
   }
   // RocksDB makes these seeks while it holds the database's mutex, which workers need. It then
   // finds the blocks in the cache. For the same reason, the ingestion itself is not paced.
-  const auto is_readable = [&db](RowSpan part) { return HasKeysAmong(db, part).has_value(); };
+  const auto is_readable = [&](RowSpan part) {
+    return HasKeysAmong(db, part, on_failed_read).has_value();
+  };
   if (status.ok() && !std::ranges::all_of(parts, is_readable)) {
     status = rocksdb::Status::Aborted("a table cannot be read");
   }

@@ -5,6 +5,7 @@
 
 #include <rocksdb/db.h>
 
+#include <functional>
 #include <span>
 #include <string>
 
@@ -16,10 +17,13 @@ namespace decree::store {
 // `rows` are in key order, with one change for each key. False if they need blob files.
 bool CanIngest(std::span<const RowChange> rows);
 
+using FailedReadListener = std::function<void(const rocksdb::Status&)>;
+
 // Atomic, and durable when it returns. The memtables must be empty. `staging` is a directory on the
 // database's file system. After a failure, a restart finds all of the rows or none. Aborted: a
-// table cannot be read, and nothing has changed.
+// table cannot be read, and nothing has changed. `on_failed_read` hears why.
 rocksdb::Status IngestRows(rocksdb::DB& db, RocksShared& shared, std::span<const RowChange> rows,
-                           bool arrived_sorted, const std::string& staging);
+                           bool arrived_sorted, const std::string& staging,
+                           const FailedReadListener& on_failed_read);
 
 }  // namespace decree::store

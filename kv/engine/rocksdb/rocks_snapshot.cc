@@ -4,24 +4,35 @@
 #include <rocksdb/utilities/checkpoint.h>
 
 #include <algorithm>
+#include <map>
+#include <mutex>
 #include <utility>
 #include <vector>
 
 #include "kv/base/bug.h"
 #include "kv/engine/rocksdb/rocks_shared.h"
 #include "kv/engine/rocksdb/rocks_verify.h"
+#include "kv/fs/background_pool.h"
 #include "kv/fs/file_removal.h"
 
 namespace decree::store {
 namespace {
 
+// As a failed read, so that the replica checks its own files before it counts as damaged. The fault
+// may have passed, or a compaction may have replaced the file since it was frozen.
+void ReportSuspicion(RowsUse& use, const Error& error) {
+  const bool unreadable = error == Errc::kCorruption || error == Errc::kIo;
+  if (unreadable && !DECREE_BUG(BACKUP_HIDES_DAMAGE)) use.OnReadError({Errc::kIo, error.detail()});
+}
+
 class RocksSnapshot : public SnapshotSource {
  public:
   RocksSnapshot(std::string directory, std::shared_ptr<Files> files,
-                std::shared_ptr<BackgroundPool> removals)
+                std::shared_ptr<BackgroundPool> removals, std::shared_ptr<RowsUse> use)
       : directory_(std::move(directory)),
         filesystem_(std::move(files)),
-        removals_(std::move(removals)) {}
+        removals_(std::move(removals)),
+        use_(std::move(use)) {}
   ~RocksSnapshot() override { DiscardStagedTree(*removals_, filesystem_, directory_); }
 
   Status ListFiles(const FileChecksums& sums) {
@@ -36,6 +47,7 @@ class RocksSnapshot : public SnapshotSource {
       if (*bytes == 0 && name.ends_with(".log")) continue;
       const auto sum = sums.find(name);
       files_.push_back({name, *bytes, sum == sums.end() ? std::string() : sum->second});
+      if (*bytes == 0) CheckBytes(files_.back(), 0, {});  // nobody will read it
     }
     return {};
   }
@@ -50,7 +62,10 @@ class RocksSnapshot : public SnapshotSource {
       if (offset >= known.bytes) return std::string();
       const auto opened = filesystem_->Open(directory_ + "/" + file, File::Mode::kRead);
       if (!opened) return opened.error();
-      return (*opened)->ReadAt(offset, std::min<std::uint64_t>(size, known.bytes - offset));
+      Result<std::string> bytes =
+          (*opened)->ReadAt(offset, std::min<std::uint64_t>(size, known.bytes - offset));
+      bytes ? CheckBytes(known, offset, *bytes) : ReportSuspicion(*use_, bytes.error());
+      return bytes;
     }
     return Error(Errc::kNotFound, "no snapshot file " + file);
   }
@@ -68,17 +83,43 @@ class RocksSnapshot : public SnapshotSource {
   }
 
  private:
+  struct Progress {
+    std::uint64_t bytes = 0;  // from the start of the file
+    FileChecksum sum;
+  };
+
+  // Reads may overlap or be repeated. One that leaves a gap is not checked: only a transfer reads
+  // like that, and its receiver reports a file that did not arrive whole.
+  void CheckBytes(const SnapshotFile& file, std::uint64_t offset, std::string_view bytes) const {
+    if (file.checksum.empty()) return;
+    const std::lock_guard lock(mutex_);
+    Progress& read = progress_[file.name];
+    if (offset > read.bytes || offset + bytes.size() < read.bytes) return;
+    read.sum.Add(bytes.substr(read.bytes - offset));
+    read.bytes = offset + bytes.size();
+    if (read.bytes < file.bytes) return;
+    if (read.sum.Get() != file.checksum) {
+      ReportSuspicion(*use_, {Errc::kCorruption,
+                              directory_ + "/" + file.name + " does not match its checksum"});
+    }
+    progress_.erase(file.name);
+  }
+
   const std::string directory_;
   const std::shared_ptr<Files> filesystem_;
   const std::shared_ptr<BackgroundPool> removals_;
+  const std::shared_ptr<RowsUse> use_;
   std::vector<SnapshotFile> files_;
+  mutable std::mutex mutex_;  // between reads
+  mutable std::map<std::string, Progress> progress_;
 };
 
 }  // namespace
 
 Result<std::shared_ptr<SnapshotSource>> FreezeRocks(rocksdb::DB& db, const std::string& directory,
                                                     std::shared_ptr<Files> files,
-                                                    std::shared_ptr<BackgroundPool> removals) {
+                                                    std::shared_ptr<BackgroundPool> removals,
+                                                    std::shared_ptr<RowsUse> use) {
   rocksdb::Checkpoint* raw = nullptr;
   if (const auto status = rocksdb::Checkpoint::Create(&db, &raw); !status.ok()) {
     return RocksError(status, directory);
@@ -88,13 +129,16 @@ Result<std::shared_ptr<SnapshotSource>> FreezeRocks(rocksdb::DB& db, const std::
   // goes is not among the files.
   const Result<FileChecksums> sums = ChecksumsOf(db, directory);
   if (!sums) return sums.error();
-  auto snapshot = std::make_shared<RocksSnapshot>(directory, std::move(files), std::move(removals));
+  auto snapshot =
+      std::make_shared<RocksSnapshot>(directory, std::move(files), std::move(removals), use);
   constexpr std::uint64_t kNoFlush = UINT64_MAX;
   if (const auto status = checkpoint->CreateCheckpoint(directory, kNoFlush); !status.ok()) {
     // After failed changes, RocksDB 7.8 names a manifest that only its next change will create.
     const bool early =
         status.IsPathNotFound() && status.ToString().find("MANIFEST-") != std::string::npos;
     const Error error = RocksError(status, directory);
+    if (!early && (error == Errc::kCorruption || IsFailedTableRead(status)))
+      ReportSuspicion(*use, error);
     return early ? Error(Errc::kBusy, error.detail()) : error;
   }
   if (Status listed = snapshot->ListFiles(*sums); !listed) return listed.error();

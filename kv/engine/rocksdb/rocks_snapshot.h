@@ -17,11 +17,14 @@ namespace decree::store {
 
 class BackgroundPool;
 class RocksShared;
+class RowsUse;
 
-// Freezes what is flushed of the database into the directory, which must not exist.
+// Freezes what is flushed of the database into the directory, which must not exist. `use` hears
+// if a file is missing, cannot be read, or is read in order and does not match its checksum.
 Result<std::shared_ptr<SnapshotSource>> FreezeRocks(rocksdb::DB& db, const std::string& directory,
                                                     std::shared_ptr<Files> files,
-                                                    std::shared_ptr<BackgroundPool> removals);
+                                                    std::shared_ptr<BackgroundPool> removals,
+                                                    std::shared_ptr<RowsUse> use);
 
 // Whether the files of a directory open as rows and all their bytes are those that the manifest has
 // checksums of. `sums` holds what was computed as the bytes arrived; tables without one are read.

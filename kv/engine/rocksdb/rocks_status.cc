@@ -5,6 +5,7 @@
 #include <system_error>
 
 #include "kv/base/check.h"
+#include "kv/fs/background_pool.h"
 
 namespace decree::store {
 namespace {
@@ -82,6 +83,13 @@ Error RocksError(const rocksdb::Status& status, const std::string& path) {
   if (status.IsIOError() && !LacksAFile(status)) return {Errc::kIo, detail};
   if (status.IsShutdownInProgress() || status.IsAborted()) return {Errc::kCancelled, detail};
   return {Errc::kCorruption, detail};
+}
+
+void ReportIfUnreadable(RowsUse& use, const rocksdb::Status& status, const std::string& path) {
+  const bool unread = IsFailedTableRead(status);
+  if (!unread && !status.IsCorruption() && !status.IsPathNotFound()) return;
+  const Error error = RocksError(status, path);
+  if (unread || error == Errc::kCorruption) use.OnReadError(error);
 }
 
 Status ToStatus(const rocksdb::Status& status, const std::string& path) {

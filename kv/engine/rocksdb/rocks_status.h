@@ -13,6 +13,8 @@
 
 namespace decree::store {
 
+class RowsUse;
+
 // These begin the statuses that the file layer makes.
 inline constexpr std::string_view kFailedSyncText = "a sync failed";
 inline constexpr std::string_view kFailedTableReadText = "cannot read";
@@ -35,5 +37,8 @@ Status ToStatus(const rocksdb::Status& status, const std::string& path);
 // The same for an operation that writes files, whose kIo takes the disk out. A failed read of a
 // table has lost no write, so here it is kBusy.
 Status ToWriteStatus(const rocksdb::Status& status, const std::string& path);
+
+// For work that both reads and writes: only a file that it could not read is damage.
+void ReportIfUnreadable(RowsUse& use, const rocksdb::Status& status, const std::string& path);
 
 }  // namespace decree::store

@@ -34,6 +34,8 @@ class HostWatch {
   // The replica's tombstone is durable; its removal is about to be acknowledged.
   virtual void Buried(ReplicaKey key) = 0;
   virtual void Destroyed(ReplicaKey key) = 0;
+  // Its damaged rows are about to be replaced by a copy, which may be older.
+  virtual void RowsRepaired(ReplicaKey /*key*/) {}
   // The node goes by this version of the shard map now.
   virtual void MapChanged(NodeId node, std::uint64_t version) = 0;
   // The node has concluded that this disk went back in time.

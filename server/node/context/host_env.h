@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "kv/api/rpc.h"
+#include "kv/base/bug.h"
 #include "kv/base/executor.h"
 #include "kv/engine/disk.h"
 #include "kv/engine/row_cut.h"
@@ -34,6 +35,7 @@ class HostEnv {
         slow_log_(node.config.slow_request, node.config.log) {}
   virtual ~HostEnv() = default;
 
+  // Goes through RelayFor(to), so that a cut link makes no caller take a live node for dead.
   virtual void Call(NodeId to, Channel channel, RpcRequest request, RpcReply reply) = 0;
   // A ShardCall (kv/routing/router.h). `done` runs on this worker, never inside this call.
   virtual void CallShard(ShardId shard, Method method, std::string body, Duration timeout,
@@ -75,6 +77,13 @@ class HostEnv {
     std::shared_ptr<PeerHealth>& record = peers_[node];
     if (!record) record = std::make_shared<PeerHealth>();
     return *record;
+  }
+  // The node that carries calls while the direct link is down; 0: none. It creates no record,
+  // because a client may name a node that does not exist.
+  NodeId RelayFor(NodeId node) const {
+    const auto found = peers_.find(node);
+    if (found == peers_.end() || DECREE_BUG(CUT_LINK_NOT_BYPASSED)) return {};
+    return found->second->link().relay;
   }
   void SetPeers(PeerHealthTable peers) { peers_ = std::move(peers); }
   PurgeBudget& purge_budget() { return purge_budget_; }

@@ -28,7 +28,7 @@ PeerMonitor::Hooks PeerHooks(ControlContext& node) {
     // Older releases have relayed only the control plane's calls for other nodes.
     if (request.method == Method::kRelay && node.format_level < kFormatLevel6)
       return reply({Errc::kUnavailable});
-    node.control_worker().Call(to, Channel::kControl, std::move(request), std::move(reply));
+    node.control_worker().CallDirectly(to, Channel::kControl, std::move(request), std::move(reply));
   };
   const auto publish = [&node](const PeerHealthTable& peers) {
     node.PostToWorkers([peers](Worker& worker) { worker.SetPeers(peers); });
@@ -43,12 +43,12 @@ PeerMonitor::Hooks PeerHooks(ControlContext& node) {
 
 ClockMonitor::Hooks ClockHooks(ControlContext& node, PeerMonitor& peers) {
   const auto call = [&node, &peers](NodeId to, RpcRequest request, RpcReply reply) {
-    node.control_worker().Call(to, Channel::kControl, std::move(request),
-                               [&peers, to, sent = node.control_executor().Now(),
-                                reply = std::move(reply)](RpcResponse response) {
-                                 peers.OnClockSample(to, sent, response);
-                                 reply(std::move(response));
-                               });
+    node.control_worker().CallDirectly(to, Channel::kControl, std::move(request),
+                                       [&peers, to, sent = node.control_executor().Now(),
+                                        reply = std::move(reply)](RpcResponse response) {
+                                         peers.OnClockSample(to, sent, response);
+                                         reply(std::move(response));
+                                       });
   };
   const auto publish = [&node](const ClusterClock& clock, bool moved) {
     node.PostToWorkers([clock, moved](Worker& worker) {

@@ -18,6 +18,8 @@ constexpr std::uint64_t kTailSlots = 512;
 constexpr std::size_t kTailBytes = std::size_t{1} << 20;  // less if the replicas' share is smaller
 constexpr Duration kFlushRetryDelay = 100ms;
 constexpr Duration kArchiveCheckInterval = 1s;
+constexpr Duration kWatermarkDelay = 3s;
+constexpr Duration kDamagedReleaseDelay = 3s;
 
 std::size_t ReplicatedBytes(const consensus::Message& message) {
   const std::vector<consensus::Decree>* decrees = nullptr;
@@ -31,7 +33,8 @@ std::size_t ReplicatedBytes(const consensus::Message& message) {
 
 }  // namespace
 
-void LogTruncator::Open() {
+void LogTruncator::Open(Slot disk_trimmed) {
+  disk_trimmed_ = disk_trimmed;
   context_.env().flush_scheduler().Add(context_.key(), {context_.Guard([this] { Flush(); }),
                                                         context_.Guard([this] { loop_.Mark(); })});
 }
@@ -73,6 +76,20 @@ void LogTruncator::OnApplied(const std::vector<consensus::ChosenDecree>& run) {
     unflushed_bytes_ += bytes;
     applied_bytes_ += bytes;
   }
+  if (!watches_watermark_ && replica_.config().voters.size() > 1) StoreWatermarkIfIdle();
+}
+
+// The watermark is otherwise stored only with a later record, so the flushed rows of an idle shard
+// would pass it. The next start would then drop the log (log_replay.h), which a repair may need.
+void LogTruncator::StoreWatermarkIfIdle() {
+  watches_watermark_ = true;
+  const auto check = [this, slot = machine_.facts().applied] {
+    if (machine_.facts().applied > slot) return StoreWatermarkIfIdle();
+    watches_watermark_ = false;
+    if (replica_.durable_chosen() < slot)
+      disk_.log().Append(context_.key(), {.watermark = slot}, [](const Status&) {});
+  };
+  context_.env().executor().RunAt(context_.Now() + kWatermarkDelay, context_.Guard(check));
 }
 
 // The log below the durable rows does not count, because a flush cannot shorten it.
@@ -104,22 +121,37 @@ void LogTruncator::Flush() {
 }
 
 void LogTruncator::ReleaseLog() {
-  if (context_.closed()) return;
+  if (context_.closed() || release_is_delayed_) return;
   release_log_ = true;
   if (flushed_ == machine_.facts().applied) return OnFlushed(flushed_);
   Flush();
 }
 
 void LogTruncator::OnFlushed(Slot applied) {
-  DECREE_CHECK(released_ <= flushed_ && applied <= machine_.facts().applied);
+  DECREE_CHECK(disk_trimmed_ <= flushed_ && applied <= machine_.facts().applied);
   flushed_ = std::max(flushed_, applied);
   if (DECREE_BUG(TRIM_ABOVE_SNAPSHOT)) flushed_ = machine_.facts().applied;
   TrimLog();
-  if (std::exchange(release_log_, false) && flushed_ > released_) {
-    released_ = flushed_;
-    disk_.log().Trim(context_.key(), flushed_);
-  }
+  if (std::exchange(release_log_, false)) ReleaseFlushed();
   MaybeFlush();
+}
+
+// A repair needs a source that has reached the trimmed slot. No other member would ever be seen
+// there if that slot kept up with the writes.
+void LogTruncator::ReleaseFlushed() {
+  const consensus::Config& config = replica_.config();
+  const bool has_peers = config.voters.size() + config.learners.size() > 1;
+  if (!KeepsLogForRepair() || !has_peers) return TrimDiskTo(flushed_);
+  release_is_delayed_ = true;
+  const auto release = [this, slot = flushed_] {
+    release_is_delayed_ = false;
+    TrimDiskTo(slot);
+  };
+  context_.env().executor().RunAt(context_.Now() + kDamagedReleaseDelay, context_.Guard(release));
+}
+
+bool LogTruncator::KeepsLogForRepair() const {
+  return damage_.damaged() && !DECREE_BUG(DAMAGED_REPLICA_TRIMS_LOG);
 }
 
 // A lagging member pins the log while the node retains at most half of its memory budget. What the
@@ -184,14 +216,21 @@ rebalance::LogStatus LogTruncator::Describe() {
 }
 
 // The disk's log may be trimmed up to the durable rows only if memory still serves the rest, so
-// both are trimmed to the same slot.
+// both are trimmed to the same slot. But damaged rows may be replaced by older ones, so their log
+// stays on the disk until ReleaseLog needs the space.
 void LogTruncator::TrimTo(Slot slot) {
   DECREE_CHECK(slot <= flushed_);  // P10
   if (slot > replica_.trimmed()) {
-    disk_.log().Trim(context_.key(), slot);
+    if (!KeepsLogForRepair()) TrimDiskTo(slot);
     replica_.Trim(slot);
   }
   NoteKept(replica_.log_bytes() - replica_.LogBytesAbove(flushed_));
+}
+
+void LogTruncator::TrimDiskTo(Slot slot) {
+  if (slot <= disk_trimmed_) return;
+  disk_trimmed_ = slot;
+  disk_.log().Trim(context_.key(), slot);
 }
 
 void LogTruncator::NoteKept(std::size_t bytes) {

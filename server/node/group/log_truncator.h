@@ -8,6 +8,7 @@
 #include "kv/engine/disk.h"
 #include "kv/state/state_machine.h"
 #include "rebalance/move/move.h"
+#include "server/node/context/damage_detector.h"
 #include "server/node/context/replica_context.h"
 #include "server/node/group/applier.h"
 #include "server/node/group/log_archive.h"
@@ -20,7 +21,7 @@ class LogTruncator {
   // `machine` has just been opened, so everything that it has applied is durable.
   LogTruncator(const ReplicaContext& context, HostLoop& loop, consensus::Replica& replica,
                store::Disk& disk, store::Engine& engine, const store::StateMachine& machine,
-               const Applier& applier, TransferSender& sender)
+               const Applier& applier, TransferSender& sender, const DamageDetector& damage)
       : context_(context),
         loop_(loop),
         replica_(replica),
@@ -29,12 +30,14 @@ class LogTruncator {
         machine_(machine),
         applier_(applier),
         sender_(sender),
+        damage_(damage),
         archive_(context, loop, disk, [this] { ReportUsage(engine_.UnflushedBytes()); }),
         flushed_(machine.facts().applied) {}
   LogTruncator(const LogTruncator&) = delete;
   LogTruncator& operator=(const LogTruncator&) = delete;
 
-  void Open();  // registers with the worker's FlushScheduler
+  // Registers with the worker's FlushScheduler. The disk's log is trimmed to `disk_trimmed`.
+  void Open(Slot disk_trimmed);
   // False if the message carries writes for which there is no memory now. It is then treated as
   // lost, and consensus sends it again.
   bool Admit(const consensus::Message& message);
@@ -45,11 +48,12 @@ class LogTruncator {
   void MaybeFlush();
   void Flush();
   // Flushes, then trims the disk's log up to the flushed slot. Lagging members are still served
-  // from memory.
+  // from memory. A damaged replica trims a few seconds later.
   void ReleaseLog();
   // Returns this replica's share of the node's memory budget.
   void Close();
   Slot flushed() const { return flushed_; }
+  Slot disk_trimmed() const { return disk_trimmed_; }
 
   LogArchive& archive() { return archive_; }
   rebalance::LogStatus Describe();
@@ -57,11 +61,15 @@ class LogTruncator {
  private:
   void ReportUsage(std::uint64_t row_bytes);
   void OnFlushed(Slot applied);
+  void ReleaseFlushed();
+  bool KeepsLogForRepair() const;
   void TrimLog();
   std::optional<Slot> LowestPin();
   void ArchiveTo(Slot slot);
   std::uint64_t ArchiveBudget();
   void TrimTo(Slot slot);
+  void TrimDiskTo(Slot slot);
+  void StoreWatermarkIfIdle();
   void NoteKept(std::size_t bytes);
   Slot TailFrom() const;
   Slot SlowestMember() const;
@@ -74,6 +82,7 @@ class LogTruncator {
   const store::StateMachine& machine_;
   const Applier& applier_;
   TransferSender& sender_;
+  const DamageDetector& damage_;
 
   LogArchive archive_;
   Timer archive_timer_;
@@ -85,7 +94,9 @@ class LogTruncator {
   std::size_t refused_bytes_ = 0;    // of the last message with writes; 0: it was admitted
   bool flushing_ = false;
   bool release_log_ = false;    // after the next flush
-  Slot released_;               // how far ReleaseLog has trimmed the disk's log
+  bool release_is_delayed_ = false;
+  Slot disk_trimmed_;
+  bool watches_watermark_ = false;
   std::size_t kept_bytes_ = 0;  // this replica's share of HostEnv::kept_log()
 };
 

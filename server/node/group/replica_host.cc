@@ -38,11 +38,11 @@ ReplicaHost::ReplicaHost(HostEnv& env, ReplicaDriver& driver, ReplicaService& se
       membership_(context_, *this, service, *replica_, *machine_),
       digests_(context_, disk(), *rows_),
       sender_(context_, *this, *rows_, damage_),
-      log_(context_, *this, *replica_, disk(), *rows_, *machine_, applier_, sender_),
+      log_(context_, *this, *replica_, disk(), *rows_, *machine_, applier_, sender_, damage_),
       compaction_(context_, *rows_),
       receiver_(context_, *this, *replica_, disk()),
       log_search_(context_, *replica_) {
-  log_.Open();
+  log_.Open(recovered.disk_trimmed);
   if (recovered.transferred) log_search_.OnTransferInstalled();
   // The stored watermark is a slot behind the last vote of an idle shard. Later votes may never be
   // chosen, and new marks may then take their slots.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "kv/base/bug.h"
+#include "server/node/group/log_replay.h"
 #include "server/node/group/shard_options.h"
 #include "server/node/group/sole_voter.h"
 
@@ -31,6 +32,7 @@ Result<RecoveredReplica> RecoverReplica(HostEnv& env, store::Disk& disk, Replica
   log.range = facts.split.range;
   const Slot trimmed = log.trimmed;
   const Slot watermark = log.watermark;
+  const Slot disk_trimmed = RowsPassLog(key.replica, log) ? log.applied : trimmed;
   log.watermark = WatermarkWithSoleVotes(key.replica, log);
   Slot last_vote;
   for (const consensus::Vote& vote : log.votes) last_vote = std::max(last_vote, vote.slot);
@@ -48,12 +50,14 @@ Result<RecoveredReplica> RecoverReplica(HostEnv& env, store::Disk& disk, Replica
                      ToString(trimmed) + " and slot " + ToString(std::max(trimmed, watermark)) +
                      " is known to be chosen");
   }
+  if (disk_trimmed > trimmed) disk.log().Trim(key, disk_trimmed);
   return RecoveredReplica{.disk = &disk,
                           .key = key,
                           .rows = std::move(stored.rows),
                           .machine = std::move(stored.machine),
                           .replica = std::move(replica),
                           .last_vote = last_vote,
+                          .disk_trimmed = disk_trimmed,
                           .transferred = stored.transferred};
 }
 

@@ -55,11 +55,12 @@ struct RecoveredReplica {
   std::unique_ptr<store::StateMachine> machine;
   std::unique_ptr<consensus::Replica> replica;
   Slot last_vote;
+  Slot disk_trimmed;  // how far the disk's log is trimmed
   bool transferred = false;
 };
 
 // Call it on the replica's worker. kCorruption: the rows and the log together lack a slot that the
-// replica has known to be chosen.
+// replica has known to be chosen. It may trim the disk's log to the rows (log_replay.h).
 Result<RecoveredReplica> RecoverReplica(HostEnv& env, store::Disk& disk, ReplicaKey key,
                                         StoredReplica<store::StateMachine> stored);
 

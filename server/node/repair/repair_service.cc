@@ -1,6 +1,10 @@
 #include "server/node/repair/repair_service.h"
 
+#include <utility>
+
+#include "kv/base/check.h"
 #include "kv/base/mark.h"
+#include "server/node/group/log_replay.h"
 
 namespace decree::node {
 namespace {
@@ -8,67 +12,209 @@ namespace {
 // Only finished repairs count. They prove that the data exists elsewhere.
 constexpr std::size_t kMaxRecentRepairs = 3;
 constexpr Duration kRepairRememberedFor = 60min;
+constexpr std::uint64_t kRepairPollMs = 1000;
 
 }  // namespace
 
+// ---- events ----
+
 void RepairService::OnDamage(store::Disk& disk, ReplicaKey key, const Error& error) {
   if (repairs_.contains(key)) return;
-  const Instant now = worker_.executor().Now();
+  const Instant now = env_.executor().Now();
   std::erase_if(recent_,
                 [now](const auto& end) { return now - end.second > kRepairRememberedFor; });
-  Log(LogLevel::kError, key,
-      (error == Errc::kIo ? "has failed a read, and its files will be read again: "
-                          : "is damaged, and needs a snapshot of another one: ") +
+  Log(LogLevel::kError,
+      "replica " + ToString(key) +
+          (error == Errc::kIo ? " has failed a read, and its files will be read again: "
+                              : " is damaged, and needs a snapshot of another one: ") +
           error.ToString());
-  const Task on_whole = [this, key] {
-    Log(LogLevel::kInfo, key, "is readable again, and its checksums are correct");
-    Cancel(key);
-  };
   const bool retires_disk = recent_.count(key) >= kMaxRecentRepairs;
-  repairs_.try_emplace(key, worker_, hosts_, listener_, disk, key, error, retires_disk, on_whole)
-      .first->second.Resume();
+  Repair& repair = repairs_.try_emplace(key, disk, key, error, retires_disk).first->second;
+  CarryOut(repair, repair.controller.OnOpened());
 }
 
 void RepairService::OnOpening(ReplicaKey key) {
-  if (const auto repair = repairs_.find(key); repair != repairs_.end()) repair->second.Suspend();
+  const auto found = repairs_.find(key);
+  if (found == repairs_.end()) return;
+  Repair& repair = found->second;
+  repair.scope.Cancel();
+  repair.transfer.reset();
+  repair.partial = {};
+  repair.copy.reset();
+  repair.controller.OnOpening();
 }
 
 void RepairService::OnOpened(ReplicaKey key, bool replaced) {
-  const auto repair = repairs_.find(key);
-  if (repair == repairs_.end()) return;
+  const auto found = repairs_.find(key);
+  if (found == repairs_.end()) return;
   if (!replaced) {
     if (const auto host = hosts_.FindHost(key)) host->damage().MarkDamaged();
-    repair->second.Suspend();  // two openings may overlap
-    return repair->second.Resume();
+    OnOpening(key);  // two openings may overlap
+    return CarryOut(found->second, found->second.controller.OnOpened());
   }
   SOMETIMES(replica_repaired_in_place);
-  repairs_.erase(repair);
-  recent_.emplace(key, worker_.executor().Now());
-  ++worker_.times().repaired_replicas;
-  Log(LogLevel::kInfo, key, "was repaired");
+  repairs_.erase(found);
+  recent_.emplace(key, env_.executor().Now());
+  ++env_.times().repaired_replicas;
+  Log(LogLevel::kInfo, "replica " + ToString(key) + " was repaired");
 }
 
 void RepairService::CancelAll(const store::Disk* disk) {
   std::erase_if(repairs_, [disk](const auto& repair) {
-    return disk == nullptr || &repair.second.disk() == disk;
+    return disk == nullptr || &repair.second.disk == disk;
   });
 }
 
-const ReplicaRepair* RepairService::Find(ReplicaKey key) const {
-  const auto repair = repairs_.find(key);
-  return repair == repairs_.end() ? nullptr : &repair->second;
+const Error* RepairService::DamageOf(ReplicaKey key) const {
+  const auto found = repairs_.find(key);
+  return found == repairs_.end() ? nullptr : &found->second.controller.damage();
 }
 
 std::vector<rebalance::DamagedReplica> RepairService::Describe() const {
   std::vector<rebalance::DamagedReplica> damaged;
   damaged.reserve(repairs_.size());
   for (const auto& [key, repair] : repairs_)
-    damaged.push_back({key, repair.disk().incarnation(), repair.stuck_on()});
+    damaged.push_back({key, repair.disk.incarnation(), repair.controller.stuck_on()});
   return damaged;
 }
 
-void RepairService::Log(LogLevel level, ReplicaKey key, const std::string& text) const {
-  if (worker_.config().log) worker_.config().log(level, "replica " + ToString(key) + " " + text);
+// ---- actions ----
+
+void RepairService::CarryOut(Repair& repair, const RepairController::Actions& actions) {
+  for (const RepairAction& action : actions) CarryOut(repair, action);
+}
+
+void RepairService::CarryOut(Repair& repair, const RepairAction& action) {
+  using enum RepairAction::Kind;
+  const ReplicaKey key = repair.key;
+  switch (action.kind) {
+    case kWarn:
+      return Log(LogLevel::kWarn, "the repair of replica " + ToString(key) +
+                                      " failed and will be retried: " + action.error.ToString());
+    case kHandOver:
+      return hosts_.FindHost(key)->GiveUpLeadership();
+    case kVerify:
+      return hosts_.FindHost(key)->damage().Verify();
+    case kClose:
+      return hosts_.CloseHost(key);
+    case kWait:
+      repair.copy.reset();
+      env_.executor().RunAt(
+          env_.executor().Now() + action.pause,
+          repair.scope.Guard([this, &repair] { CarryOut(repair, repair.controller.OnTimer()); }));
+      return;
+    case kPoll:
+      return Poll(repair);
+    case kReadLog:
+      return ReadLog(repair);
+    case kTransfer:
+      return Transfer(repair, action.source);
+    case kInstall:
+      DECREE_CHECK(repair.copy && !hosts_.FindHost(key));
+      if (env_.config().watch) env_.config().watch->RowsRepaired(key);
+      return listener_.OnTransferReceived(repair.disk, key, std::move(repair.copy));
+    case kReopen:
+      return listener_.OnRepairPostponed(key);
+    case kFailDisk:
+      return listener_.OnReplicaFailed(repair.disk, key, action.error);
+    case kEnd:
+      Log(LogLevel::kInfo,
+          "replica " + ToString(key) + " is readable again, and its checksums are correct");
+      return Cancel(key);
+  }
+}
+
+RepairController::Local RepairService::Observe(const Repair& repair) {
+  const std::shared_ptr<ReplicaHost> host = hosts_.FindHost(repair.key);
+  if (!host) return std::nullopt;
+  RepairController::OpenReplica replica{host->damage().damaged(), host->damage().confirmed(),
+                                        host->facts().applied, host->log().disk_trimmed()};
+  if (env_.space_ledger(repair.disk)->Available(repair.disk) < host->rows().ApproximateBytes())
+    replica.room =
+        Error(Errc::kNoSpace, "disk " + repair.disk.path() + " has no room for a second copy");
+  return replica;
+}
+
+RepairController::Members RepairService::MembersOf(ReplicaKey key) {
+  RepairController::Members members{.hear_reports = env_.format_level() >= kFormatLevel6};
+  const std::shared_ptr<const ShardMap> map = env_.router().map();
+  const ShardEntry* const shard = map ? map->Find(key.shard) : nullptr;
+  if (shard == nullptr) return members;
+  for (const ReplicaPlace& place : shard->replicas) {
+    if (place.replica == key.replica) {
+      members.self_votes = place.voter;
+    } else {
+      const bool relayed = static_cast<bool>(env_.RelayFor(place.node));
+      members.others.push_back({{place.replica, place.node}, place.voter, relayed});
+    }
+  }
+  return members;
+}
+
+void RepairService::Poll(Repair& repair) {
+  const auto members = std::make_shared<RepairController::Members>(MembersOf(repair.key));
+  const auto awaited = std::make_shared<std::size_t>(members->others.size() + 1);
+  const auto on_answer = [this, &repair, members, awaited] {
+    if (--*awaited > 0) return;
+    CarryOut(repair, repair.controller.OnPolled(*members, Observe(repair), env_.executor().Now()));
+  };
+  for (RepairController::Peer& peer : members->others) {
+    const StatusRequest request{{repair.key.shard, peer.member.id}};
+    env_.Call(peer.member.node, Channel::kControl,
+              MakeCall<Method::kReplicaStatus>(repair.key.shard, kRepairPollMs, request),
+              repair.scope.Guard([&peer, on_answer](const RpcResponse& response) {
+                auto status = DecodeResponse<Method::kReplicaStatus>(response);
+                if (response.code == Errc::kOk && status) peer.status = *std::move(status);
+                on_answer();
+              }));
+  }
+  on_answer();
+}
+
+// The empty record follows all that the closed replica has queued.
+void RepairService::ReadLog(Repair& repair) {
+  DECREE_CHECK(!hosts_.FindHost(repair.key));
+  Executor* const executor = &env_.executor();
+  const auto on_read = repair.scope.Guard([this, &repair](const Result<Slot>& lowest) {
+    CarryOut(repair, repair.controller.OnLogRead(lowest));
+  });
+  const Task read =
+      repair.scope.Guard([executor, on_read, log = &repair.disk.log(), key = repair.key] {
+        const Result<consensus::Recovered> stored = log->Recover(key);
+        const Result<Slot> lowest =
+            stored ? Result<Slot>(LowestReplayStart(*stored)) : stored.error();
+        executor->Post([done = on_read, lowest]() mutable { done(lowest); });
+      });
+  const auto on_flushed = repair.scope.Guard([this, &repair, read](const Status& status) {
+    if (status) return repair.disk.RunInBackground(read);
+    CarryOut(repair, repair.controller.OnLogRead(status.error()));
+  });
+  repair.disk.log().Append(repair.key, {}, [executor, on_flushed](const Status& status) {
+    executor->Post([done = on_flushed, status]() mutable { done(status); });
+  });
+}
+
+void RepairService::Transfer(Repair& repair, const RepairAction::Source& source) {
+  DECREE_CHECK(!repair.transfer);
+  repair.copy.reset();
+  const TransferSource from{.member = source.member,
+                            .here = true,
+                            .chunks = source.retry,
+                            .shard_bytes = source.bytes,
+                            .at_least = source.at_least};
+  const auto done = [this, &repair](Result<std::unique_ptr<store::Staging>> rows) {
+    const Result<Slot> slot = rows ? Result<Slot>(repair.transfer->at_least()) : rows.error();
+    repair.partial = std::exchange(repair.transfer, nullptr)->TakePartial();
+    if (rows) repair.copy = *std::move(rows);
+    CarryOut(repair, repair.controller.OnTransferred(slot, Observe(repair), env_.executor().Now()));
+  };
+  repair.transfer = std::make_unique<TransferClient>(
+      env_, repair.disk, repair.key, from, std::exchange(repair.partial, {}),
+      std::make_shared<SpacePromise>(env_.space_ledger(repair.disk)), done);
+}
+
+void RepairService::Log(LogLevel level, const std::string& text) const {
+  if (env_.config().log) env_.config().log(level, text);
 }
 
 }  // namespace decree::node

@@ -102,7 +102,8 @@ Status ReplicaTable::OnOpened(const Opening& opening, const Status& opened, bool
   repairs_.OnOpened(opening.key, opened && transferred);
   if (opened || !MayBeDamage(opened.error())) return opened;
   // A node without peers has the only copy. Its start must fail if that is incomplete.
-  const bool may_stay_closed = env_.resources().has_peers || repairs_.Find(opening.key) != nullptr;
+  const bool may_stay_closed =
+      env_.resources().has_peers || repairs_.DamageOf(opening.key) != nullptr;
   if (!may_stay_closed) return AsDamage(opened.error());
   repairs_.OnDamage(*opening.disk, opening.key, AsDamage(opened.error()));
   return {};

@@ -307,9 +307,9 @@ void RequestDispatcher::HandleStatus(const StatusRequest& status, const RpcReply
     if (status.pace) replica->host().receiver().SetPace(*status.pace);
     answer = replica->host().Describe();
   }
-  if (const ReplicaRepair* repair = replicas_.repairs().Find(status.key)) {
+  if (const Error* damage = replicas_.repairs().DamageOf(status.key)) {
     answer.exists = true;
-    answer.problem = repair->damage().ToString();
+    answer.problem = damage->ToString();
   }
   if (const std::optional<std::uint64_t>& limit = *status.write_limit) {
     if (replica) replica->proposer().SetLimit(*limit);

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "kv/api/relay.h"
-#include "kv/base/bug.h"
 #include "server/node/common/timed_reply.h"
 #include "server/node/worker/node_shared.h"
 
@@ -43,12 +42,7 @@ class Worker::NodeCourier : public Courier {
       return worker_->CallHere(std::move(request), std::move(reply));
     }
     ++worker_->times().forwarded;
-    // A client names the holder of a view, and made-up nodes must not get records as peers.
-    const auto map = request.reads_view() ? worker_->router().map() : nullptr;
-    const bool unknown = map && map->Address(to) == nullptr;
     // The request has been authorized here, and carries its own session and timeout.
-    if (const NodeId relay = unknown ? NodeId() : worker_->RelayFor(to))
-      request = RelayedTo(std::exchange(to, relay), std::move(request));
     worker_->Call(to, Channel::kControl, std::move(request), std::move(reply));
   }
   NodeId LocalReplica(ShardId shard, Consistency consistency) override {
@@ -133,6 +127,12 @@ void Worker::CloseDisk(const store::Disk& disk) {
 // ---- calls ----
 
 void Worker::Call(NodeId to, Channel channel, RpcRequest request, RpcReply reply) {
+  if (const NodeId relay = RelayFor(to))
+    request = RelayedTo(std::exchange(to, relay), std::move(request));
+  CallDirectly(to, channel, std::move(request), std::move(reply));
+}
+
+void Worker::CallDirectly(NodeId to, Channel channel, RpcRequest request, RpcReply reply) {
   if (closed_) {
     executor().Post(
         [reply = std::move(reply)] { reply({Errc::kUnavailable, "this node is stopping"}); });
@@ -148,10 +148,6 @@ void Worker::Call(NodeId to, Channel channel, RpcRequest request, RpcReply reply
 }
 
 Courier& Worker::courier() { return *courier_; }
-
-NodeId Worker::RelayFor(NodeId node) {
-  return DECREE_BUG(CUT_LINK_NOT_BYPASSED) ? NodeId() : peer(node).link().relay.load();
-}
 
 void Worker::CallShard(ShardId shard, Method method, std::string body, Duration timeout,
                        std::function<void(Result<CommandResult>)> done) {

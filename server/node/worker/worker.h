@@ -31,7 +31,8 @@ class Worker final : public WorkerEnv {
   ReplicaTable& replicas() { return replicas_; }
   void CloseAll();  // for good: nothing is opened or sent any more
   void CloseDisk(const store::Disk& disk);
-  NodeId RelayFor(NodeId node);  // 0: call it directly
+  // As Call, but never through a relay: for probes of a link, and for the hops of a detour.
+  void CallDirectly(NodeId to, Channel channel, RpcRequest request, RpcReply reply);
   SpaceGate& space_gate() { return admission_.space_gate(); }
   HostTimes TakeTimes() { return std::exchange(times(), HostTimes()); }  // since the last call
 

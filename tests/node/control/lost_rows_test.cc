@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "kv/engine/rocksdb/file_disk.h"
+#include "server/node/group/log_replay.h"
 #include "tests/node/host_cluster.h"
 #include "tests/store/temp_dir.h"
 #include "tests/store/test_disk.h"
@@ -85,6 +86,30 @@ TEST(LostRowsTest, LostRowsOfAnInstalledSnapshotAreRefused) {
   const ReplicaKey learner{HostCluster::kShard, ReplicaId{4}};
   ASSERT_TRUE(disk.RemoveRows(learner));
   ExpectRefused(TryOpen(cluster, disk, learner), "mem/rows/3-4");
+}
+
+// The state after a crash between the installation of a transfer and the trim of the log. Other
+// values were chosen than those that the replica had voted for.
+TEST(LostRowsTest, VotesFromBeforeATransferAreNeverReplayed) {
+  HostCluster cluster(1);
+  store::MemDisk& disk = *cluster.node(1).disk;
+  const auto append = [&](const consensus::Persist& record) {
+    disk.log().Append(kKey, record, [](const Status&) {});
+    cluster.executor().RunFor(1s);
+  };
+  for (std::uint64_t slot = 1; slot <= 3; ++slot) append(store::VoteRecord(slot, 1, "lost"));
+  {
+    const auto rows = *disk.OpenRows(kKey);
+    store::MachineFacts facts;
+    facts.applied = Slot{3};
+    facts.config = cluster.Genesis(3);
+    ASSERT_TRUE(rows->Write({store::FactsRow(facts)}));
+    rows->Flush([](const Status&) {});
+    cluster.executor().RunFor(1s);
+  }
+  ASSERT_TRUE(TryOpen(cluster, disk));
+  append(store::WatermarkRecord(3));
+  EXPECT_EQ(LowestReplayStart(*disk.log().Recover(kKey)), Slot{3});
 }
 
 TEST(LostRowsTest, ARemovedDirectoryIsNamed) {

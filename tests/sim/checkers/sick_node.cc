@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "tests/sim/checkers/final_checks.h"
+#include "tests/sim/workload/damage_readers.h"
 #include "tests/sim/workload/steady_load.h"
 
 namespace decree::sim {
@@ -52,7 +53,7 @@ class SickNodeRun {
   void WithFault(const ServiceLevel& off) {
     if (!Prepare()) return;
     LastingFault& fault = fault_.emplace(cluster_, with_.sickness, sick_, healthy_.back());
-    fault.Inject();
+    IsFoundAtOnce(with_.sickness) ? InjectAndCheckRepair(fault) : fault.Inject();
     world_.RunFor(kSickGrace);
     CheckAlarms(fault.Alarms());
     CheckService(off);
@@ -129,6 +130,16 @@ class SickNodeRun {
     if (with_.role < SickRole::kMoveSource) return;
     Ask("POST", "moves",
         serialize(boost::json::object{{"shard", 0}, {"from", source}, {"to", other}}));
+  }
+
+  // Without the load, whose requests would meet the damage and stop the replica.
+  void InjectAndCheckRepair(LastingFault& fault) {
+    load_.Stop();
+    fault.Inject();
+    world_.RunFor(kSickGrace);
+    load_.Start();
+    if (Votes(sick_, kSickShard) && CountRepairs(cluster_, sick_) == 0)
+      world_.Fail("the damaged replica is not repaired in time");
   }
 
   // The disk of a node without a replica is not used, so its faults cannot show.

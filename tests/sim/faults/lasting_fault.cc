@@ -2,13 +2,17 @@
 
 #include <array>
 
+#include "server/node/common/node_rpc.h"
+#include "tests/sim/workload/damage_readers.h"
+
 namespace decree::sim {
 
 std::string NameOf(Sickness sickness) {
   constexpr std::array<const char*, kSicknesses> kSicknessNames = {
-      "CutLink",      "OneWayLink", "LossyLink",    "SlowLink",     "WrongAddress", "LossyNetwork",
-      "SlowNetwork",  "SlowDisk",   "HangingSyncs", "HangingReads", "FullDisk",     "Pauses",
-      "DamagedTable", "ShortTable", "MissingTable", "DamagedBlob",  "ShortBlob",    "MissingBlob"};
+      "CutLink",         "OneWayLink",     "LossyLink",    "SlowLink",     "WrongAddress",
+      "LossyNetwork",    "SlowNetwork",    "SlowDisk",     "HangingSyncs", "HangingReads",
+      "FullDisk",        "Pauses",         "DamagedTable", "ShortTable",   "MissingTable",
+      "DamageAtCutLink", "DamageInBackup", "DamagedBlob",  "ShortBlob",    "MissingBlob"};
   return kSicknessNames.at(static_cast<std::size_t>(sickness));
 }
 
@@ -57,6 +61,11 @@ void LastingFault::Inject() {
     case Sickness::kMissingTable:
     case Sickness::kMissingBlob:
       return DamageFiles(FileDamage::kMissing);
+    case Sickness::kDamageAtCutLink:
+      network.CutBothWays({sick_}, {peer_});
+      return DamageAndRead();
+    case Sickness::kDamageInBackup:
+      return DamageAndRead();
   }
 }
 
@@ -78,6 +87,22 @@ void LastingFault::DamageFiles(FileDamage damage) {
   });
 }
 
+// A backup reads past the caches, and so does the source of a failed transfer. The replica stays
+// open.
+void LastingFault::DamageAndRead() {
+  World& world = cluster_.world();
+  if (!cluster_.node(sick_).disk(0).DamageFiles(ShardId{0}, ".sst", FileDamage::kFlippedBit))
+    world.Fail("there is no file to damage");
+  if (sickness_ == Sickness::kDamageInBackup) {
+    ReadAsBackup(cluster_, sick_, ShardId{0});
+    return;
+  }
+  for (const consensus::Member& voter : cluster_.atlas().Begun(ShardId{0})->voters) {
+    const node::SnapshotClose failed{0, {voter.id}};
+    cluster_.Ask(sick_, MakeCall<Method::kSnapshotClose>(ShardId{0}, 1000, failed));
+  }
+}
+
 void LastingFault::Heal() {
   healed_ = true;
   cluster_.network().on_send = nullptr;
@@ -90,6 +115,7 @@ std::set<std::string> LastingFault::Alarms() const {
   switch (sickness_) {
     case Sickness::kCutLink:
     case Sickness::kOneWayLink:
+    case Sickness::kDamageAtCutLink:
       return {"link_down"};
     case Sickness::kLossyLink:
     case Sickness::kSlowLink:

@@ -22,18 +22,23 @@ enum class Sickness : std::uint8_t {
   kHangingReads,
   kFullDisk,
   kPauses,
-  kDamagedTable,  // these six need Storage::kFiles, and harm shard 0
+  kDamagedTable,  // these eight need Storage::kFiles, and harm shard 0
   kShortTable,
   kMissingTable,
+  kDamageAtCutLink,  // these two are found by the time that Inject returns
+  kDamageInBackup,
   kDamagedBlob,  // these three also need large values
   kShortBlob,
   kMissingBlob,
 };
-inline constexpr int kSicknesses = 18;
+inline constexpr int kSicknesses = 20;
 
 std::string NameOf(Sickness sickness);
 inline bool HarmsFiles(Sickness sickness) { return sickness >= Sickness::kDamagedTable; }
 inline bool HarmsBlobs(Sickness sickness) { return sickness >= Sickness::kDamagedBlob; }
+inline bool IsFoundAtOnce(Sickness sickness) {
+  return sickness == Sickness::kDamageAtCutLink || sickness == Sickness::kDamageInBackup;
+}
 
 // Must outlive the world's events.
 class LastingFault {
@@ -50,6 +55,7 @@ class LastingFault {
  private:
   void KeepPausing();
   void DamageFiles(FileDamage damage);
+  void DamageAndRead();
 
   Cluster& cluster_;
   const Sickness sickness_;

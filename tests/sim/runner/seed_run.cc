@@ -7,6 +7,7 @@
 #include "tests/sim/checkers/damaged_move.h"
 #include "tests/sim/checkers/final_checks.h"
 #include "tests/sim/checkers/first_writes.h"
+#include "tests/sim/checkers/last_good_replica.h"
 #include "tests/sim/checkers/late_expiry.h"
 #include "tests/sim/checkers/liveness.h"
 #include "tests/sim/checkers/sick_node.h"
@@ -335,6 +336,9 @@ SeedReport RunSeed(const RunOptions& options) {
   } else if (options.seed % kPeriod == 5 && !options.small) {
     problem = CheckSickNode(DrawSickNodeCase(options.seed), options.trace);
     ++report.compared["sick nodes"];
+  } else if (options.seed % kPeriod == 6 && !options.small) {
+    problem = CheckLastGoodReplica(DrawLastGoodReplicaCase(options.seed), options.trace).problem;
+    ++report.compared["repairs from the last good replica"];
   } else if (options.seed % kPeriod == 7) {
     const auto before = static_cast<BeforeResume>(turn % kBeforeResumeKinds);
     problem = CheckCaughtUpResume(options.seed, before);

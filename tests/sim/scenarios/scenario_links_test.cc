@@ -17,8 +17,9 @@ class BrokenLinkTest : public ScenarioTest {
     // Leaderships are evened out once nothing moves any more.
     ASSERT_TRUE(WaitUntil([&] { return Choose(); }, 60 * kSeconds));
   }
-  bool Choose() {
+  bool Choose(bool leader_may_place = true) {
     for (const auto& [shard, leader] : Leaders()) {
+      if (!leader_may_place && ReplicaOn(leader, kPlacementShard.value)) continue;
       if (leader == placement_ || MachineWithout(shard) == placement_) continue;
       shard_ = shard;
       leader_ = leader;
@@ -72,7 +73,7 @@ TEST_F(BrokenLinkTest, AMoveEndsThoughTheTwoLeadersHaveNoNeighbourInCommon) {
   FormAndChoose(options);
   world_.RunFor(60 * kSeconds);  // other moves must not take this one's turn
   placement_ = AwaitLeader(kPlacementShard.value);
-  ASSERT_TRUE(Choose());
+  ASSERT_TRUE(Choose(false));
   const MachineId source = Source();
   MachineId neighbour = 0;  // the only one that the placement leader keeps
   for (const consensus::Member& voter : VotersOf(kPlacementShard.value)) {

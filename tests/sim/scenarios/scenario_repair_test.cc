@@ -1,8 +1,11 @@
 // Damaged rows are rebuilt in place, however the damage is found.
 #include <gmock/gmock.h>
 
+#include "kv/base/scope.h"
 #include "kv/state/kv_rows.h"
+#include "tests/sim/checkers/last_good_replica.h"
 #include "tests/sim/scenarios/scenario_fixture.h"
+#include "tests/sim/workload/damage_readers.h"
 
 namespace decree::sim {
 namespace {
@@ -13,8 +16,11 @@ class RepairScenarioTest : public ScenarioTest {
  protected:
   // Every key is then in the tables only, and the logs are trimmed.
   void FormWithKeys(MachineId machines, Storage storage = Storage::kMemory) {
-    ClusterOptions options{
-        .shards = 1, .storage = storage, .flush_bytes = 500, .kept_log_bytes = 0};
+    FormWithKeys(machines, {.storage = storage, .kept_log_bytes = 0});
+  }
+  void FormWithKeys(MachineId machines, ClusterOptions options) {
+    options.shards = 1;
+    options.flush_bytes = 500;
     options.memory.row_cache_bytes = options.memory.log_tail_bytes = 0;
     options.memory.head_cache_bytes = 0;
     options.snapshots_from_followers = false;
@@ -46,9 +52,50 @@ class RepairScenarioTest : public ScenarioTest {
     EXPECT_THAT(Admin("POST", "shards/0:check"), HasSubstr(R"("equal":true)"));
     EXPECT_THAT(world_.failures(), testing::IsEmpty());
   }
+  // Call it when the damage is found.
+  void ExpectRepairedInTime(MachineId at) {
+    const Nanos found = world_.now();
+    while (CountRepairs(*cluster_, at) == 0) {
+      ASSERT_LT(world_.now() - found, kRepairTarget);
+      world_.RunFor(50 * kMillis);
+    }
+    RecordProperty("repair_ms", static_cast<int>((world_.now() - found) / kMillis));
+  }
+  // Each put has a key of its own, and is sent whether or not earlier ones have ended.
+  void KeepWriting(Nanos interval) {
+    const std::string key = "w" + std::to_string(world_.now());
+    const Operation put{.kind = OperationKind::kPut, .key = key, .value = key};
+    cluster_->Start(leader_, put, [this, key](const OperationResult& result) {
+      if (result.code != Errc::kOk) return;
+      longest_pause_ = std::max(longest_pause_, written_.empty() ? 0 : world_.now() - written_at_);
+      written_at_ = world_.now();
+      written_.push_back(key);
+    });
+    world_.After(interval, writing_.Guard([this, interval] { KeepWriting(interval); }));
+  }
+  void StopWritingAndExpectAllKeys() {
+    writing_.Cancel();
+    cluster_->network().HealAll();
+    ExpectRepaired();
+    for (const std::string& key : written_) ASSERT_EQ(cluster_->Get(leader_, key).read.value, key);
+    EXPECT_EQ(cluster_->Get(leader_, "a").read.value, "old");
+  }
+  // The learner is always many slots behind, and a copy takes many round trips.
+  void DamageASoleVoterUnderWrites(Nanos delay) {
+    world_.RunFor(10 * kSeconds);  // a cluster counts as settled without its learners
+    cluster_->network().Slow(LinksBetween({1}, {2}), delay);
+    KeepWriting(10 * kMillis);
+    world_.RunFor(kSeconds);
+    Damage(leader_);
+    EXPECT_NE(cluster_->Get(leader_, "a", 100ms).code, Errc::kOk);
+  }
 
   MachineId leader_ = 0;
   std::vector<MachineId> followers_;
+  Scope writing_;
+  std::vector<std::string> written_;
+  Nanos written_at_ = 0;
+  Nanos longest_pause_ = 0;
 };
 
 TEST_F(RepairScenarioTest, AReadFindsTheDamageAndIsAnsweredElsewhere) {
@@ -104,12 +151,17 @@ TEST_F(RepairScenarioTest, AReadThatFailsOnceIsForgotten) {
   ExpectRepaired();
 }
 
-TEST_F(RepairScenarioTest, AVoterThatIsNeededWaitsForItsRepair) {
+TEST_F(RepairScenarioTest, AVoterThatIsNeededVotesDuringItsTransfer) {
   FormWithKeys(3);
   cluster_->node(followers_[0]).Crash();
+  cluster_->network().on_send = [](MachineId, Frame& frame) {
+    if (frame.bulk) frame.to_node = NodeId{999};
+  };
   Damage(leader_);
   EXPECT_EQ(cluster_->Get(leader_, "a").read.value, "old");
   for (int ms = 0; ms < 5'000; ++ms, world_.RunFor(kMillis)) ASSERT_TRUE(IsOpen(leader_));
+  cluster_->network().on_send = nullptr;
+  ExpectRepairedInTime(leader_);
   cluster_->BootAll();
   ExpectRepaired();
 }
@@ -133,8 +185,8 @@ TEST_F(RepairScenarioTest, AVoterThatIsFarBehindCannotStandIn) {
   PutAll(leader_, "new");
   Damage(leader_);
   EXPECT_EQ(cluster_->Get(leader_, "a").read.value, "new");
-  cluster_->network().on_send = [behind](MachineId to, Frame& frame) {
-    if (frame.bulk && frame.from == behind && to != behind) frame.to_node = NodeId{999};
+  cluster_->network().on_send = [](MachineId, Frame& frame) {
+    if (frame.bulk) frame.to_node = NodeId{999};
   };
   cluster_->BootAll();
   for (int ms = 0; ms < 8'000; ++ms, world_.RunFor(kMillis)) ASSERT_TRUE(IsOpen(leader_));
@@ -155,15 +207,78 @@ TEST_F(RepairScenarioTest, AReplicaWhoseRepairKeepsFailingIsRebuiltElsewhere) {
   ExpectRepaired();
 }
 
-TEST_F(RepairScenarioTest, ASoleVoterStaysOpenUntilItsLearnerHasEveryWrite) {
-  FormWithKeys(2);
-  cluster_->network().Slow(LinksBetween({1}, {2}), 30 * kMillis);
-  Damage(leader_);
-  EXPECT_NE(cluster_->Get(leader_, "a", 100ms).code, Errc::kOk);
-  for (const Nanos end = world_.now() + 4 * kSeconds; world_.now() < end;) {
-    ASSERT_EQ(cluster_->Put(leader_, "b", "new", 100ms).code, Errc::kOk);
-    world_.RunFor(10 * kMillis);
-  }
+TEST_F(RepairScenarioTest, ASoleVoterTakesWritesDuringItsTransferOverASlowLink) {
+  FormWithKeys(2, ClusterOptions());
+  DamageASoleVoterUnderWrites(150 * kMillis);
+  ExpectRepairedInTime(leader_);
+  world_.RunFor(kSeconds);
+  EXPECT_LT(longest_pause_, 500 * kMillis) << "less than the two round trips of a transfer";
+  StopWritingAndExpectAllKeys();
+}
+
+TEST_F(RepairScenarioTest, ASoleVoterWithAFullLogStillFindsItsLearnerFarEnough) {
+  FormWithKeys(2, {.log_goal_bytes = 1'000});
+  DamageASoleVoterUnderWrites(300 * kMillis);
+  ExpectRepairedInTime(leader_);
+  StopWritingAndExpectAllKeys();
+}
+
+// The first copy takes so long that the disk's log has to drop the slots that follow it.
+TEST_F(RepairScenarioTest, ACopyThatTheLogHasOutrunIsTakenAgain) {
+  FormWithKeys(2, {.log_goal_bytes = 1'000});
+  DamageASoleVoterUnderWrites(20 * kMillis);
+  int frames = 0;
+  const Nanos until = world_.now() + 8 * kSeconds;
+  cluster_->network().on_send = [&](MachineId, Frame& frame) {
+    if (frame.bulk && ++frames > 2 && world_.now() < until) frame.to_node = NodeId{999};
+  };
+  ExpectRepairedInTime(leader_);
+  cluster_->network().on_send = nullptr;
+  StopWritingAndExpectAllKeys();
+}
+
+TEST_F(RepairScenarioTest, ACutLinkDoesNotDelayIt) {
+  FormWithKeys(3);
+  cluster_->network().CutBothWays({followers_[0]}, {followers_[1]});
+  cluster_->node(followers_[0]).disk(0).DamageRow(ShardId{0}, "");
+  Damage(followers_[0]);
+  KeepWriting(50 * kMillis);
+  ExpectRepairedInTime(followers_[0]);
+  StopWritingAndExpectAllKeys();
+}
+
+TEST_F(RepairScenarioTest, ASourceThatOnlyARelayReachesWillDo) {
+  FormWithKeys(4);
+  Patch(R"({"repair":"off"})");
+  std::erase(followers_, MachineWithout(0));
+  cluster_->network().CutBothWays({followers_[0]}, {leader_, followers_[1]});
+  cluster_->node(followers_[0]).disk(0).DamageRow(ShardId{0}, "");
+  Damage(followers_[0]);
+  ExpectRepairedInTime(followers_[0]);
+  cluster_->network().HealAll();
+  ExpectRepaired();
+}
+
+TEST_F(RepairScenarioTest, ReadinessAsksAroundACutLinkToo) {
+  FormWithKeys(3);
+  cluster_->network().CutBothWays({followers_[0]}, {followers_[1]});
+  world_.RunFor(10 * kSeconds);
+  const auto ready = std::make_shared<std::optional<Status>>();
+  cluster_->node(followers_[0]).core().CheckStrictReadiness(
+      node::ReadinessScope::kAllVoters, [ready](const Status& status) { *ready = status; });
+  ASSERT_TRUE(world_.RunUntil([ready] { return ready->has_value(); }, 10 * kSeconds));
+  EXPECT_TRUE(ready->value_or(Errc::kUnavailable));
+}
+
+TEST_F(RepairScenarioTest, ABackupFindsTheDamage) {
+  FormWithKeys(3, Storage::kFiles);
+  SimDisk& disk = cluster_->node(followers_[0]).disk(0);
+  ASSERT_TRUE(ReadAsBackup(*cluster_, followers_[0], ShardId{0}));
+  world_.RunFor(600 * kMillis);
+  ASSERT_EQ(Alarms(), "[]");
+  ASSERT_TRUE(disk.DamageFiles(ShardId{0}, ".sst", FileDamage::kFlippedBit));
+  ASSERT_TRUE(ReadAsBackup(*cluster_, followers_[0], ShardId{0}));
+  ExpectRepairedInTime(followers_[0]);
   ExpectRepaired();
 }
 
@@ -184,6 +299,69 @@ TEST_F(RepairScenarioTest, TheOldRowsStayWhileTheOnlySourceIsBehind) {
   cluster_->BootAll();
   ExpectRepaired();
   EXPECT_EQ(cluster_->Get(leader_, "a").read.value, "new");
+}
+
+// The voter has flushed its last write and restarted, so the other one cannot learn it from there.
+TEST_F(RepairScenarioTest, TheLogOfARestartedVoterStillLeadsOn) {
+  ClusterOptions options{.shards = 1};
+  options.memory.row_cache_bytes = 0;
+  Form(3, options);
+  Patch(R"({"rebalance":"off"})");
+  PutAll(1, "old");
+  leader_ = AwaitLeader(0);
+  followers_ = OthersThan(leader_);
+  cluster_->node(followers_[0]).Crash();
+  PutAll(leader_, "new");
+  ASSERT_TRUE(ReadAsBackup(*cluster_, leader_, ShardId{0}));  // it flushes
+  world_.RunFor(7 * kSeconds);
+  cluster_->node(followers_[1]).Crash();
+  cluster_->node(leader_).Crash();
+  cluster_->node(leader_).Boot();
+  world_.RunFor(kSeconds);
+  Damage(leader_);
+  cluster_->node(leader_).disk(0).DamageRow(ShardId{0}, "");
+  cluster_->node(followers_[0]).Boot();
+  ExpectRepairedInTime(leader_);
+  EXPECT_EQ(cluster_->Get(leader_, "a", 5s).read.value, "new");
+  cluster_->BootAll();
+  ExpectRepaired();
+}
+
+// The copy is from before a split, and the replica repeats the split from its log.
+TEST_F(RepairScenarioTest, TheLogLeadsAcrossASplit) {
+  ClusterOptions options{.shards = 1, .splits = true};
+  options.memory.row_cache_bytes = 0;
+  Form(3, options);
+  world_.RunFor(10 * kSeconds);
+  Patch(R"({"rebalance":"off"})");
+  PutAll(1, "old");
+  leader_ = AwaitLeader(0);
+  followers_ = OthersThan(leader_);
+  const auto isolate_at_split = [this](ReplicaKey, const auto&, const consensus::Output& output) {
+    const bool votes = output.persist && !output.persist->votes.empty();
+    if (votes && output.persist->votes.back().decree.kind == consensus::DecreeKind::kSplit)
+      cluster_->network().Isolate(followers_[0], true, true, 3);
+  };
+  cluster_->network().core_checker().on_step = isolate_at_split;
+  Admin("POST", "shards/0:split");
+  ASSERT_TRUE(WaitUntil([this] { return cluster_->ranges().splits() == 1; }, 60 * kSeconds));
+  world_.RunFor(5 * kSeconds);
+  PutAll(leader_, "new");
+  cluster_->node(followers_[1]).Crash();
+  cluster_->network().core_checker().on_step = nullptr;
+  ASSERT_EQ(cluster_->Status(followers_[0], ShardId{0}).value().range->depth, 0);
+  cluster_->network().on_send = [](MachineId, Frame& frame) {
+    if (frame.kind == FrameKind::kEnvelopes) frame.to_node = NodeId{999};
+  };
+  cluster_->network().HealAll();
+  cluster_->node(leader_).disk(0).DamageRow(ShardId{0}, "");
+  Damage(leader_, cluster_->KeyOf(ShardId{0}));
+  ExpectRepairedInTime(leader_);
+  cluster_->network().on_send = nullptr;
+  for (char key = 'a'; key <= 'p'; ++key)
+    EXPECT_EQ(cluster_->Get(leader_, {key}, 5s).read.value, "new");
+  cluster_->BootAll();
+  ExpectRepaired();
 }
 
 TEST_F(RepairScenarioTest, APowerLossAtAnyStepLosesNothing) {

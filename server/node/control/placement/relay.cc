@@ -37,8 +37,12 @@ void Relay::Forward(const RpcRequest& request, RpcReply reply) {
   if (routed) call = DecodeRequest<Method::kRelay>(call->request);
   if (!call || call->request.method == Method::kRelay) return reply(Malformed());
   if (routed) return Send(call->to, std::move(call->request), false, std::move(reply));
-  node_->control_worker().Call(call->to, Channel::kControl, std::move(call->request),
-                               std::move(reply));
+  // Files must not delay heartbeats.
+  const Method method = call->request.method;
+  const bool has_files = method == Method::kSnapshotOpen || method == Method::kSnapshotRead ||
+                         method == Method::kBackupRead;
+  node_->control_worker().CallDirectly(call->to, has_files ? Channel::kBulk : Channel::kControl,
+                                       std::move(call->request), std::move(reply));
 }
 
 void Relay::Send(NodeId to, RpcRequest request, bool two_relays, RpcReply reply) {
@@ -55,14 +59,15 @@ void Relay::Send(NodeId to, RpcRequest request, bool two_relays, RpcReply reply)
     request = RelayedTo(to, std::move(request));
     if (two_relays) request.body = Encode(RelayedCall{{}, request});
   }
-  node_->control_worker().Call(through ? through : to, Channel::kControl, std::move(request),
-                               [this, to, through, reply = std::move(reply)](RpcResponse response) {
-                                 // Nobody can tell who of the two was busy.
-                                 const bool busy = through && response.code == Errc::kBusy;
-                                 if (busy) response.code = Errc::kUnavailable;
-                                 OnAnswer(to, through, response);
-                                 reply(std::move(response));
-                               });
+  node_->control_worker().CallDirectly(
+      through ? through : to, Channel::kControl, std::move(request),
+      [this, to, through, reply = std::move(reply)](RpcResponse response) {
+        // Nobody can tell who of the two was busy.
+        const bool busy = through && response.code == Errc::kBusy;
+        if (busy) response.code = Errc::kUnavailable;
+        OnAnswer(to, through, response);
+        reply(std::move(response));
+      });
 }
 
 // Whoever says nothing may be dead, or the link to it: the other way will tell.
