@@ -2,7 +2,7 @@
 import collections
 import enum
 
-from stress_lib import faults, imports, operations, salvage, writes
+from stress_lib import damage, faults, imports, operations, salvage, writes
 
 # feature    A life enables a random subset of the features. None is always enabled.
 # kind       Where a plan puts it.
@@ -60,6 +60,7 @@ STEPS = {
     "clean_stop": Step("stops", Kind.DISTURBANCE, 2, operations.draw_restart,
                        operations.clean_stop),
     "kill": Step("kills", Kind.DISTURBANCE, 3, operations.draw_restart, operations.kill),
+    "repair": Step("repairs", Kind.DISTURBANCE, 4, damage.draw_damage, damage.damage),
     "shortage": Step("faults", Kind.DISTURBANCE, 3, faults.draw_shortage, faults.fail_calls),
     "read_error": Step("faults", Kind.DISTURBANCE, 1, faults.draw_read_error, faults.fail_calls),
     "refused_links": Step("faults", Kind.DISTURBANCE, 1, faults.draw_refused_links,
