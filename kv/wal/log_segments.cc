@@ -46,6 +46,10 @@ std::string LogSegments::Path(std::uint64_t sequence) const {
 
 Result<std::vector<std::uint64_t>> LogSegments::List() {
   Unneeded(PreparedPath());
+  return Sequences();
+}
+
+Result<std::vector<std::uint64_t>> LogSegments::Sequences() const {
   const Result<std::vector<std::string>> names = files_->List(directory_);
   if (!names) return names.error();
   std::vector<std::uint64_t> sequences;

@@ -38,6 +38,7 @@ class LogSegments {
   Status SyncNames() const { return files_->SyncDirectory(directory_); }
   // Sequences found, ascending. Removes an unfinished new segment.
   Result<std::vector<std::uint64_t>> List();
+  Result<std::vector<std::uint64_t>> Sequences() const;  // the same, but it removes nothing
   // kCorruption, naming the file, unless it is the segment of this sequence in its full length;
   // kImpossible if another version of Decree wrote it.
   Result<SegmentBytes> Read(std::uint64_t sequence) const;

@@ -1,169 +1,34 @@
 """`decreed --recover` saves what is intact on a single node with damaged files."""
-import collections
 import errno
-import hashlib
 import json
 import os
 import random
 import re
 import shutil
-import subprocess
 import time
 from pathlib import Path
 
 from bank_probe import expect_no_transaction_left, prepare
+from damaged_store import Store, cut, empty, flip, newest
 from failing_calls import SHORTAGES, FailingCalls
 from harness import Failure, expect, wait_until
-from load import kv
 from splits import run, split
 
 PLACEMENT = 2**32 - 1
 
-
-def _empty(file):
-    os.truncate(file, 0)
-
-
-def _cut(file):
-    os.truncate(file, file.stat().st_size // 2)
-
-
-def _flip(file, share=0.4):
-    data = bytearray(file.read_bytes())
-    data[int(len(data) * share)] ^= 1
-    file.write_bytes(data)
-
-
-def _newest(directory, pattern):
-    return max(directory.glob(pattern))
-
-
-class _Store:
-    """A stopped single node. Its log has dropped all slots, unless `trimmed` is false."""
-
-    def __init__(self, cluster, shards, *flags, before_stop=None, trimmed=True):
-        self.cluster, self.node = cluster, cluster.first(shards, *flags)
-        self.folder = Path(self.node.folder)
-        rng = random.Random(1)
-        for _ in range(2):  # an older value, in an older file, must never come back
-            self.values = {f"k{i:04}": rng.randbytes(5000 if i % 8 == 0 else 150).hex()
-                           for i in range(120 * shards)}
-            lines = "".join(f"{key}\t{value}\n" for key, value in self.values.items())
-            run(cluster, "import", "--format", "tsv", "-", stdin=lines.encode())
-            if trimmed:
-                self.restart()  # a stop flushes a long log, and drops it
-        if before_stop:
-            before_stop(self)
-            run(cluster, "compact")
-        self.shard_of, self.version_of = {}, {}
-        for key in self.values:
-            answer = self.call("GET", key)
-            self.shard_of[key] = int(answer.headers["Decree-Shard"])
-            self.version_of[key] = int(answer.etag.strip('"'))
-        if trimmed:
-            self.restart()
-            self.stop()
-        else:
-            self.node.kill()
-        self._saved = cluster.path("saved")
-        shutil.copytree(self.folder, self._saved, ignore=shutil.ignore_patterns("RESERVE"))
-
-    def call(self, method, key, body=None):
-        return self.node.call(method, kv(key) + "?timeout=30s", body, timeout=35)
-
-    def stop(self):
-        expect(self.node.terminate(60) == 0, self.node.log())
-
-    def restart(self):
-        self.stop()
-        self.node.start()
-
-    def reset(self):
-        self.node.kill()
-        shutil.rmtree(self.folder)
-        shutil.copytree(self._saved, self.folder)
-
-    def rows(self, shard):
-        return next(self.folder.parent.glob(f"node1*/rows/{shard}-*"))
-
-    def files(self, *parts):
-        return {str(file.relative_to(self.folder)): hashlib.sha256(file.read_bytes()).digest()
-                for part in parts for file in (self.folder / part).rglob("*") if file.is_file()}
-
-    def recover(self, *flags, shards="all", status=0):
-        done = subprocess.run([*self.node.command(), "--recover", shards, *flags], text=True,
-                              capture_output=True, env={**os.environ, **self.node.environment},
-                              stdin=subprocess.DEVNULL, timeout=120, check=False)
-        expect(status is None or done.returncode == status, f"expected {status}: {done}")
-        return done.stdout + done.stderr
-
-    def expect_refusal(self):
-        before = self.files("rows")
-        self.node.spawn()
-        wait_until("the start ends or serves", lambda: not self.node.alive()
-                   or os.path.exists(self.node.ports_path), every=0.02)
-        expect(not self.node.alive(), "the node serves")
-        expect("decreed --recover all" in self.node.log(700), self.node.log())
-        left = set(self.files("rows", "damaged").values())
-        deleted = {name for name, data in before.items()
-                   if name.endswith((".sst", ".blob")) and data not in left}
-        expect(not deleted, f"the start has deleted {deleted}")
-
-    def salvage(self, *damaged):
-        """A dry run, and then the recovery. `damaged` are the directories that it must keep."""
-        before = self.files("rows", "meta", "damaged")
-        asked = self.recover()
-        expect("Nothing was changed" in asked, asked)
-        expect(self.files("rows", "meta", "damaged") == before, "the dry run has changed files")
-        report = self.recover("--accept-loss")
-        kept = Path(re.search(r"are kept in (\S+)\.\n", report)[1]).relative_to(self.folder)
-        expect(asked.startswith((self.folder / kept / "REPORT").read_text()), asked)
-        self.node.start()
-        prefixes = tuple(f"{directory.relative_to(self.folder)}/" for directory in damaged)
-        wanted = {f"{kept}/{name}": data for name, data in before.items()
-                  if name.startswith(prefixes)}
-        wanted.update({name: data for name, data in before.items() if name.startswith("damaged")})
-        expect(wanted.items() <= self.files("damaged").items(), f"not all of {damaged} is kept")
-        return report
-
-    def await_decrees(self, count):
-        wait_until("the decree log has the losses", lambda: count == sum(
-            decree["kind"] == "shard_recovered" and decree["outcome"] == "ok"
-            for decree in self.node.get_json("/v1/admin/decrees", 60)["decrees"]), 60)
-
-    def expect_values(self, report):
-        """Exactly what the report names is lost. Returns the lost keys."""
-        lines = run(self.cluster, "export", "--format", "tsv", "--prefix", "k0", "-").stdout
-        found = dict(line.split("\t") for line in lines.decode().splitlines())
-        expect(found.items() <= self.values.items(), "a key has a wrong value")
-        lost = self.values.keys() - found.keys()
-        sizes = collections.Counter(self.shard_of.values())
-        named = {int(shard): sizes[int(shard)] if amount == "all" else int(amount)
-                 for shard, amount in re.findall(r"shard (\d+) loses (all|\d+) ", report)}
-        expect(collections.Counter(self.shard_of[key] for key in lost)
-               == +collections.Counter(named),
-               f"{len(lost)} keys are lost after:\n{report}")
-        for key in {self.shard_of[key]: key for key in lost}.values():
-            answer = self.call("PUT", key, self.values[key].encode())
-            expect(answer.status == 201, f"put {key}: {answer}")
-            expect(int(answer.etag.strip('"')) > max(self.version_of.values()), "an old version")
-        run(self.cluster, "check")
-        return lost
-
-
 _DAMAGE = {
-    "an empty table": lambda directory: _empty(_newest(directory, "*.sst")),
-    "a cut table": lambda directory: _cut(_newest(directory, "*.sst")),
-    "a missing table": lambda directory: _newest(directory, "*.sst").unlink(),
-    "an empty manifest": lambda directory: _empty(_newest(directory, "MANIFEST-*")),
-    "a cut manifest": lambda directory: _cut(_newest(directory, "MANIFEST-*")),
+    "an empty table": lambda directory: empty(newest(directory, "*.sst")),
+    "a cut table": lambda directory: cut(newest(directory, "*.sst")),
+    "a missing table": lambda directory: newest(directory, "*.sst").unlink(),
+    "an empty manifest": lambda directory: empty(newest(directory, "MANIFEST-*")),
+    "a cut manifest": lambda directory: cut(newest(directory, "MANIFEST-*")),
     "a missing directory": shutil.rmtree,
 }
-_DAMAGED_CURRENT = (_empty, _cut, os.remove)
+_DAMAGED_CURRENT = (empty, cut, os.remove)
 
 
 def test_a_damaged_shard_is_named_and_the_others_serve(cluster):
-    store = _Store(cluster, 4)
+    store = Store(cluster, 4)
     for name, damage in _DAMAGE.items():
         store.reset()
         rows = store.rows(2)
@@ -179,7 +44,7 @@ def test_a_damaged_shard_is_named_and_the_others_serve(cluster):
 
 
 def test_a_damaged_current_file_loses_nothing(cluster):
-    store = _Store(cluster, 4)
+    store = Store(cluster, 4)
     for damage in _DAMAGED_CURRENT:
         store.reset()
         databases = [store.folder / "meta", *(store.folder / "rows").iterdir()]
@@ -194,9 +59,9 @@ def test_a_shard_whose_log_is_whole_loses_nothing(cluster):
     def store_the_rows(store):  # a compaction does nothing until the database exists
         wait_until("the tables", lambda: run(cluster, "compact") and all(
             any(store.rows(shard).glob("*.sst")) for shard in (0, 1)), 60)
-    store = _Store(cluster, 2, trimmed=False, before_stop=store_the_rows)
-    _empty(_newest(store.rows(0), "*.sst"))
-    _flip(_newest(store.rows(1), "*.blob"))
+    store = Store(cluster, 2, trimmed=False, before_stop=store_the_rows)
+    empty(newest(store.rows(0), "*.sst"))
+    flip(newest(store.rows(1), "*.blob"))
     store.expect_refusal()
     report = store.salvage(store.rows(0), store.rows(1))
     expect(report.count("from its log without loss") == 2, report)
@@ -204,23 +69,24 @@ def test_a_shard_whose_log_is_whole_loses_nothing(cluster):
 
 
 def test_only_the_keys_in_a_damaged_block_or_blob_file_are_lost(cluster):
-    store = _Store(cluster, 1)
+    store = Store(cluster, 1)
     large = sum(len(value) > 8192 for value in store.values.values())
-    for damage, pattern, most in ((_flip, "*.blob", 1), (_cut, "*.blob", large),
-                                  (_empty, "*.blob", large), (os.remove, "*.blob", large),
-                                  (lambda file: _flip(file, 0.05), "*.sst", 40)):
+    for damage, pattern, most in ((flip, "*.blob", 1), (cut, "*.blob", large),
+                                  (empty, "*.blob", large), (os.remove, "*.blob", large),
+                                  (lambda file: flip(file, 0.05), "*.sst", 40)):
         store.reset()
-        damage(_newest(store.rows(0), pattern))
+        damage(newest(store.rows(0), pattern))
         report = store.salvage(store.rows(0))
         expect(0 < len(store.expect_values(report)) <= most, report)
 
 
 def test_each_key_that_a_get_still_finds_is_saved(cluster):
-    store = _Store(cluster, 1)
+    store = Store(cluster, 1)
     # The older table has only replaced values, but its damaged block stops every scan.
-    _flip(min(store.rows(0).glob("*.sst")), 0.3)
+    flip(min(store.rows(0).glob("*.sst")), 0.3)
     report = store.salvage(store.rows(0))
     expect(not store.expect_values(report), report)
+    expect("loses" not in report and "WARNING" not in report, report)
 
     # Only the log has these writes. Some of them lie in the range of the damaged block.
     store.reset()
@@ -231,25 +97,191 @@ def test_each_key_that_a_get_still_finds_is_saved(cluster):
         expect(store.call("DELETE", key).status < 300, key)
         del store.values[key]
     store.node.kill()
-    _flip(_newest(store.rows(0), "*.sst"), 0.3)
+    flip(newest(store.rows(0), "*.sst"), 0.3)
     lost = store.expect_values(store.salvage(store.rows(0)))
     expect(lost and not any(key.endswith("a") for key in lost), f"{sorted(lost)} are lost")
 
 
-def test_a_damaged_log_or_identity_is_refused_and_left_as_it_is(cluster):
-    store = _Store(cluster, 1)
-    for pattern in ("log/*.log", "IDENTITY"):
-        for damage in (_empty, _cut, os.remove):
-            store.reset()
-            damage(_newest(store.folder, pattern))
-            before = store.files("rows", "meta", "log", "damaged")
+def _write_to_the_log(store, count=20):
+    """Kills the node after writes that only its log has. Returns their versions by key."""
+    store.node.start()
+    versions = {}
+    for key in (f"late{i:02}" for i in range(count)):
+        versions[key] = int(store.call("PUT", key, f"<{key}>".encode()).etag.strip('"'))
+    store.node.kill()
+    return versions
+
+
+def _find_in_log(store, text):
+    return next((file, file.read_bytes().index(text))
+                for file in sorted(store.folder.glob("log/*.log")) if text in file.read_bytes())
+
+
+def _flip_in_log(store, text):
+    file, offset = _find_in_log(store, text)
+    data = bytearray(file.read_bytes())
+    data[offset] ^= 1
+    file.write_bytes(data)
+
+
+def _found(store, keys):
+    return [key for key in keys if store.call("GET", key).status == 200]
+
+
+def test_a_damaged_log_is_applied_up_to_its_first_gap(cluster):
+    store = Store(cluster, 1)
+    log = store.folder / "log"
+    for name, damage, kept in (
+            ("flipped", lambda: _flip_in_log(store, b"<late07>"), 7),
+            ("cut", lambda: os.truncate(*_find_in_log(store, b"<late12>")), 12),
+            ("emptied", lambda: empty(_find_in_log(store, b"<late00>")[0]), 0),
+            ("no folder", lambda: shutil.rmtree(log), 0)):
+        store.reset()
+        versions = _write_to_the_log(store)
+        damage()
+        store.expect_refusal()
+        expect("--recover all" in store.recover("--accept-loss", shards="0", status=1), name)
+        report = store.salvage(log)
+        expect(re.search(r"shard 0 keeps \d+ keys, and may lose recent writes", report), report)
+        expect(_found(store, versions) == list(versions)[:kept], f"{name}: {report}")
+        expect(not store.expect_values(report), report)
+        version = int(store.call("PUT", "late19", b"again").etag.strip('"'))
+        expect(version > max(versions.values()), f"{name}: an old version")
+    store.restart()
+    expect(store.call("GET", "late19").body == b"again", "the new log is used")
+
+
+def test_a_damaged_log_that_provably_has_all_writes_loses_nothing(cluster):
+    store = Store(cluster, 2)
+    log = store.folder / "log"
+
+    def cut_the_unused_end():
+        file = newest(log, "*.log")
+        os.truncate(file, len(file.read_bytes().rstrip(b"\0")) + 100)
+    for damage in (cut_the_unused_end, lambda: flip(newest(log, "*.log"), 0)):
+        store.reset()
+        versions = _write_to_the_log(store)
+        damage()
+        store.expect_refusal()
+        report = store.salvage(log)
+        expect("lose" not in report and "intact shards: 2" in report, report)
+        expect(_found(store, versions) == list(versions), report)
+        expect(not store.expect_values(report), report)
+
+
+def test_a_gap_in_the_log_spares_the_shards_that_wrote_after_it(cluster):
+    store = Store(cluster, 2)
+    versions = _write_to_the_log(store)
+    store.node.start()
+    shard_of = {key: store.call("GET", key).headers["Decree-Shard"] for key in versions}
+    store.node.kill()
+    _flip_in_log(store, b"<late04>")
+    report = store.salvage(store.folder / "log")
+    expect(re.findall(r"shard (\d+) keeps", report) == [shard_of["late04"]], report)
+    expect(_found(store, versions) == [key for key in versions if key < "late04"
+                                       or shard_of[key] != shard_of["late04"]], report)
+
+
+def test_no_slot_after_a_missing_segment_is_applied(cluster):
+    store = Store(cluster, 1, trimmed=False)
+    store.node.start()
+    keys = []
+    while len(list(store.folder.glob("log/*.log"))) < 2:
+        keys.append(f"late{len(keys):02}")
+        store.call("PUT", keys[-1], random.randbytes(100_000))
+    store.node.kill()
+    min(store.folder.glob("log/*.log")).unlink()
+    store.expect_refusal()
+    report = store.salvage(store.folder / "log")
+    found = _found(store, keys)  # those that were flushed
+    expect(found == keys[:len(found)], f"{found}: {report}")
+    expect(found == keys or re.search("shard 0 .*lose", report), report)
+
+
+def test_a_lost_log_keeps_splits_and_tokens(cluster):
+    def prepare_store(store):
+        _split_twice(store)
+        for name in ("app", "old"):
+            run(cluster, "token", "add", name, "--role", "read")
+    store = Store(cluster, 2, before_stop=prepare_store)
+    shutil.rmtree(store.folder / "log")
+    expect(not store.expect_values(store.salvage()), "flushed keys are lost")
+    expect(b"app" in run(cluster, "token", "list").stdout, "the token is saved")
+    store.await_decrees(6)  # the placement group's rebuild, and the new epochs of all five groups
+    split(cluster, 2)
+    run(cluster, "check")
+
+
+def test_a_damaged_identity_or_a_failure_mark_loses_nothing(cluster):
+    store = Store(cluster, 2)
+    identity, mark = store.folder / "IDENTITY", store.folder / "FAILED"
+    whole = identity.read_bytes()
+    for damage in (empty, flip, os.remove, lambda _: mark.write_text("fdatasync: EIO\n"),
+                   lambda file: (os.remove(file), shutil.rmtree(store.folder / "meta"))):
+        store.reset()
+        versions = _write_to_the_log(store, 4)
+        damage(identity)
+        before = {file.name: file.read_bytes() for file in (identity, mark) if file.exists()}
+        store.expect_refusal()
+        store.recover()
+        store.expect_refusal()
+        report = store.salvage()
+        expect("lose" not in report and not store.expect_values(report), report)
+        expect(_found(store, versions) == list(versions), report)
+        expect(identity.read_bytes() == whole and not mark.exists(), report)
+        for name, data in before.items():
+            expect(data == whole or (store.folder / "damaged/1" / name).read_bytes() == data, name)
+
+
+def test_a_directory_without_identity_is_adopted_only_by_its_node(cluster):
+    store = Store(cluster, 4, "--data", cluster.path("node1b"))
+    second = Path(cluster.path("node1b"))
+    whole = (second / "IDENTITY").read_bytes()
+    (second / "IDENTITY").unlink()
+    second.rename(cluster.path("own"))
+    shutil.copytree(store.folder, second, ignore=shutil.ignore_patterns("RESERVE", "IDENTITY"))
+    expect("check --data" in store.recover("--accept-loss", status=1), "a copy of the first")
+    shutil.rmtree(second / "meta")
+    store.recover("--accept-loss", status=1)
+    expect(not (second / "IDENTITY").exists(), "it was adopted")
+    shutil.rmtree(second)
+    other = cluster.first(4)
+    other.kill()
+    shutil.copytree(other.folder, second, ignore=shutil.ignore_patterns("RESERVE", "IDENTITY"))
+    expect("another node" in store.recover("--accept-loss", status=1), "another cluster's")
+    shutil.rmtree(second)
+    Path(cluster.path("own")).rename(second)
+    report = store.recover("--accept-loss")
+    expect((second / "IDENTITY").read_bytes() == whole, report)
+    store.node.start()
+    expect(not store.expect_values(report), report)
+
+
+def test_an_interrupted_recovery_never_starts_without_the_log(cluster):
+    store = Store(cluster, 1)
+    calls = FailingCalls(store.node)
+    for nth in range(1, 100):
+        store.reset()
+        versions = _write_to_the_log(store, 4)
+        _flip_in_log(store, b"<late02>")
+        empty(store.folder / "IDENTITY")
+        (store.folder / "FAILED").touch()
+        with calls.failing("rename", errno.EIO, every=nth):
+            said = store.recover("--accept-loss", status=None)
+            is_last = calls.failures("rename") == 0
+        if "Done." not in said:
             store.expect_refusal()
-            expect("restore a backup" in store.recover("--accept-loss", status=1), pattern)
-            expect(store.files("rows", "meta", "log", "damaged") == before, f"{pattern}: changed")
+            store.recover("--accept-loss")
+        store.node.start()
+        expect(_found(store, versions) == ["late00", "late01"], f"rename {nth}: {said}")
+        expect(not store.expect_values(""), said)
+        if is_last:
+            break
+    expect(nth > 5, f"only {nth} renames")
 
 
 def test_all_shards_are_lost_twice(cluster):
-    store = _Store(cluster, 2)
+    store = Store(cluster, 2)
     shutil.rmtree(store.folder / "rows")
     store.expect_refusal()
     store.expect_values(store.salvage())
@@ -258,7 +290,7 @@ def test_all_shards_are_lost_twice(cluster):
     store.stop()
     expect("nothing to recover" in store.recover("--accept-loss", status=1), "it is whole")
     for shard in (0, 1):
-        _empty(_newest(store.rows(shard), "*.sst"))
+        empty(newest(store.rows(shard), "*.sst"))
     store.expect_refusal()
     expect("shard 1 is damaged, but was not selected" in store.recover(shards="0"), "a selection")
     report = store.salvage(store.rows(0), store.rows(1))
@@ -272,7 +304,7 @@ def _split_twice(store):
 
 
 def test_each_half_of_a_split_keeps_its_range(cluster):
-    store = _Store(cluster, 2, before_stop=_split_twice)
+    store = Store(cluster, 2, before_stop=_split_twice)
     for shards in ((0,), (2, 6)):
         store.reset()
         for shard in shards:
@@ -293,7 +325,7 @@ def _fill_the_placement_log(store):
 
 
 def test_the_placement_group_and_the_metadata_are_rebuilt_from_each_other(cluster):
-    store = _Store(cluster, 2, before_stop=_fill_the_placement_log)
+    store = Store(cluster, 2, before_stop=_fill_the_placement_log)
     meta, placement = store.folder / "meta", store.rows(PLACEMENT)
 
     def threshold():
@@ -302,8 +334,8 @@ def test_the_placement_group_and_the_metadata_are_rebuilt_from_each_other(cluste
         store.reset()
         damage(meta)
         if name == "a cut manifest":  # what it still lists may be enough
-            _empty(_newest(meta, "*.log"))
-            os.truncate(_newest(meta, "MANIFEST-*"), 60)
+            empty(newest(meta, "*.log"))
+            os.truncate(newest(meta, "MANIFEST-*"), 60)
         store.expect_refusal()
         report = store.salvage(meta)
         expect(not store.expect_values(report) and threshold() == 17, f"{name}: {report}")
@@ -332,8 +364,8 @@ def test_the_placement_group_and_the_metadata_are_rebuilt_from_each_other(cluste
 
 
 def test_a_start_with_emptied_metadata_does_not_found_a_new_store(cluster):
-    store = _Store(cluster, 2, trimmed=False, before_stop=lambda it: split(it.cluster, 0))
-    log = _newest(store.folder / "meta", "*.log")
+    store = Store(cluster, 2, trimmed=False, before_stop=lambda it: split(it.cluster, 0))
+    log = newest(store.folder / "meta", "*.log")
     for size in (0, log.read_bytes().index(b"replica/2/")):
         store.reset()
         os.truncate(log, size)
@@ -343,9 +375,9 @@ def test_a_start_with_emptied_metadata_does_not_found_a_new_store(cluster):
 
 
 def test_the_locks_of_a_lost_home_are_named_and_released(cluster):
-    store = _Store(cluster, 2)
+    store = Store(cluster, 2)
     # The lock must also outlast the copy of its own shard's readable keys.
-    _flip(_newest(store.rows(0), "*.blob"))
+    flip(newest(store.rows(0), "*.blob"))
     key = next(key for key, shard in store.shard_of.items()
                if shard == 0 and len(store.values[key]) < 8192)
     store.node.start()
@@ -361,7 +393,7 @@ def test_the_locks_of_a_lost_home_are_named_and_released(cluster):
 
 
 def test_an_error_that_is_not_damage_loses_nothing(cluster):
-    store = _Store(cluster, 2)
+    store = Store(cluster, 2)
     calls = FailingCalls(store.node)
     before = store.files("rows", "meta")
     for call in ("open", "read", "stat"):
@@ -376,13 +408,13 @@ def test_an_error_that_is_not_damage_loses_nothing(cluster):
 
 
 def test_an_interrupted_recovery_can_be_repeated(cluster):
-    store = _Store(cluster, 4)
+    store = Store(cluster, 4)
     calls = FailingCalls(store.node)
     for nth in range(1, 100):
         store.reset()
         shutil.rmtree(store.rows(0))
-        _cut(_newest(store.rows(1), "*.blob"))
-        _empty(store.rows(2) / "CURRENT")
+        cut(newest(store.rows(1), "*.blob"))
+        empty(store.rows(2) / "CURRENT")
         shutil.rmtree(store.folder / "meta")
         with calls.failing("rename", errno.EIO, every=nth):
             said = store.recover("--accept-loss", status=None)
@@ -399,11 +431,11 @@ def test_an_interrupted_recovery_can_be_repeated(cluster):
 
 
 def test_a_node_with_two_disks_gets_both_back(cluster):
-    store = _Store(cluster, 4, "--data", cluster.path("node1b"))
+    store = Store(cluster, 4, "--data", cluster.path("node1b"))
     second = Path(cluster.path("node1b"))
     rows = min((second / "rows").iterdir())
     shutil.rmtree(rows)
-    _empty(_newest(second / "meta", "MANIFEST-*"))
+    empty(newest(second / "meta", "MANIFEST-*"))
     store.node.start()
     expect("decreed --recover all" in store.node.log(5000), store.node.log(5000))
     wait_until("the disk is missed", lambda: "failed" in json.dumps(
@@ -414,14 +446,26 @@ def test_a_node_with_two_disks_gets_both_back(cluster):
     expect(store.expect_values(report), report)
     cluster.wait_healthy(120)
 
+    store.stop()
+    (second / "FAILED").touch()
+    store.node.start()
+    expect("marked as failed" in store.node.log(5000), store.node.log(5000))
+    store.stop()
+    expect("the failure mark is removed" in store.recover("--accept-loss"), "the second disk")
+    store.node.start()
+    cluster.wait_healthy(120)
+
 
 def test_a_node_with_peers_is_left_to_them(cluster):
-    store = _Store(cluster, 2)
+    store = Store(cluster, 2)
     store.node.start()
     cluster.join().kill()
     store.stop()
     shutil.rmtree(store.rows(0))
     expect("--lost" in store.recover("--accept-loss", status=2), "it asks who is lost")
+    (store.folder / "FAILED").touch()
+    expect("--join" in store.recover("--accept-loss", status=1), "the mark stays")
+    (store.folder / "FAILED").unlink()
     shutil.rmtree(store.folder / "meta")
     expect("--join" in store.recover("--accept-loss", status=1), "the next step")
     expect(not (store.folder / "damaged").exists(), "nothing was changed")

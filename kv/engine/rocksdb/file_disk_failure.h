@@ -19,6 +19,7 @@ class FailureMark {
 
   // kIo, naming the mark and saying what to do, if there is one.
   Status Check() const;
+  std::string Describe() const;  // the mark and its reason, without advice
   // Leaves the mark if the error says that a call to the system failed; a full disk and too many
   // open files are no failures of the disk. Best effort: such a disk may refuse this too. Any
   // thread.

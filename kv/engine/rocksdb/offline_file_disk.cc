@@ -16,7 +16,7 @@
 #include "kv/engine/rocksdb/rocks_directory.h"
 #include "kv/engine/rocksdb/rocks_view.h"
 #include "kv/fs/file_limit.h"
-#include "kv/wal/shard_log.h"
+#include "kv/wal/log_salvage.h"
 
 namespace decree::store {
 namespace {
@@ -45,11 +45,10 @@ Result<PartialViews> IntactPartsOf(LazyDatabase& database) {
 class OfflineFileDisk final : public OfflineDisk {
  public:
   OfflineFileDisk(std::string path, std::shared_ptr<Files> files, std::unique_ptr<FileLock> lock,
-                  const DiskIdentity& identity, std::unique_ptr<FileLog> log)
+                  std::unique_ptr<SalvagedLog> log)
       : path_(std::move(path)),
         files_(std::move(files)),
         lock_(std::move(lock)),
-        identity_(identity),
         log_(std::move(log)) {
     shared_->tables().SetLimit(OpenFileLimit() / 4);
   }
@@ -119,6 +118,12 @@ class OfflineFileDisk final : public OfflineDisk {
     return directory ? ReadAllFiles(*files_, *directory) : directory.error();
   }
   const std::optional<Error>& meta_damage() const override { return meta_damage_; }
+  const DirectoryDamage& directory_damage() const override { return damage_; }
+  bool LogKnowsLastSlot(ReplicaKey key) const override { return log_->KnowsLastSlot(key); }
+  void AssumeIdentity(Incarnation incarnation, FormatLevel level) override {
+    DECREE_CHECK(damage_.identity && incarnation && level <= kNewestFormatLevel);
+    identity_ = {incarnation, false, level};
+  }
   const std::string& kept_path() const override { return kept_path_; }
   const std::vector<std::string>& earlier_kept_paths() const override { return earlier_kept_; }
 
@@ -133,12 +138,14 @@ class OfflineFileDisk final : public OfflineDisk {
     return CloneDatabase(*files_, *directory, kept_path_ + RowsPath(key).substr(path_.size()));
   }
   Status KeepMeta() override { return CloneDatabase(*files_, meta_path_, kept_path_ + "/meta"); }
+  Status KeepDirectoryFiles() override;
   Status RepairCurrent(ReplicaKey key) override {
     const Status prepared = PrepareRows();
     return prepared ? CorrectCurrentIn(RowsPath(key)) : prepared;
   }
   Status ReplaceRows(ReplicaKey key, const std::function<Status(const RowSink&)>& fill) override;
   Status SaveMeta() override;
+  Status RepairDirectory(const std::map<ReplicaKey, Slot>& trims) override;
 
  private:
   Error NotOffline() const { return {Errc::kImpossible, path_ + " is open only for a recovery"}; }
@@ -150,6 +157,9 @@ class OfflineFileDisk final : public OfflineDisk {
   Status CorrectCurrentIn(const std::string& directory);
   Result<std::string> WithCorrectCurrent(const std::string& directory, std::optional<Error>& bad);
   std::shared_ptr<LazyDatabase> InMemoryOver(std::shared_ptr<RocksDatabase> stored);
+  Status InspectDirectory();
+  Status RewriteDatabases();
+  Status ReplaceMeta();
   Status ReadMeta();
   Status WriteMeta(const std::string& directory, bool create);
 
@@ -157,8 +167,9 @@ class OfflineFileDisk final : public OfflineDisk {
   const std::string meta_path_ = path_ + "/meta";
   const std::shared_ptr<Files> files_;
   const std::unique_ptr<FileLock> lock_;
-  const DiskIdentity identity_;
-  const std::unique_ptr<FileLog> log_;
+  const std::unique_ptr<SalvagedLog> log_;
+  DiskIdentity identity_;
+  DirectoryDamage damage_;
   const std::shared_ptr<RocksShared> shared_ = MakeOfflineShared(files_);
   const EnginePools pools_{std::make_shared<BackgroundPool>(1)};
   FileDiskRows rows_{path_, OpenFileLimit() / 2, shared_, pools_, files_};
@@ -172,7 +183,29 @@ class OfflineFileDisk final : public OfflineDisk {
   std::vector<std::string> scratch_;
 };
 
+Status OfflineFileDisk::InspectDirectory() {
+  damage_.log = log_->damage();
+  damage_.log_has_gaps = log_->has_gaps();
+  const Result<bool> has_failed = files_->Exists(path_ + "/FAILED");
+  if (!has_failed) return has_failed.error();
+  if (*has_failed) damage_.failure_mark = Error(Errc::kIo, FailureMark(path_, files_).Describe());
+  const Result<bool> has_identity = files_->Exists(path_ + "/IDENTITY");
+  if (!has_identity) return has_identity.error();
+  // Reading a missing identity could make a new store of the directory.
+  const Result<DiskIdentity> identity =
+      *has_identity ? ReadIdentity(*files_, path_)
+                    : Error(Errc::kCorruption, path_ + "/IDENTITY is missing");
+  if (!identity && identity.error() != Errc::kCorruption) return identity.error();
+  if (identity) {
+    identity_ = *identity;
+  } else {
+    damage_.identity = identity.error();
+  }
+  return {};
+}
+
 Status OfflineFileDisk::Load() {
+  if (const Status inspected = InspectDirectory(); !inspected) return inspected.error();
   const Result<bool> has_rows = files_->Exists(path_ + "/rows");
   if (!has_rows) return has_rows.error();
   had_rows_ = *has_rows;
@@ -318,10 +351,12 @@ Status OfflineFileDisk::WriteMeta(const std::string& directory, bool create) {
 }
 
 Status OfflineFileDisk::SaveMeta() {
-  if (meta_was_read_) {
-    const Status corrected = CorrectCurrentIn(meta_path_);
-    return corrected ? WriteMeta(meta_path_, /*create=*/false) : corrected;
-  }
+  if (!meta_was_read_) return ReplaceMeta();
+  const Status corrected = CorrectCurrentIn(meta_path_);
+  return corrected ? WriteMeta(meta_path_, /*create=*/false) : corrected;
+}
+
+Status OfflineFileDisk::ReplaceMeta() {
   const Result<std::string> staged = NewScratchDirectory();
   if (!staged) return staged.error();
   const Result<std::string> discarded = NewScratchDirectory();
@@ -335,34 +370,77 @@ Status OfflineFileDisk::SaveMeta() {
   return status ? files_->SyncDirectory(path_) : status;
 }
 
+Status OfflineFileDisk::KeepDirectoryFiles() {
+  Status status;
+  if (damage_.log) status = CloneDatabase(*files_, path_ + "/log", kept_path_ + "/log");
+  const auto keep = [&](const std::string& name) {
+    if (status && MayExist(*files_, path_ + name)) {
+      status = CloneFile(*files_, path_ + name, kept_path_ + name);
+    }
+  };
+  if (damage_.identity) keep("/IDENTITY");
+  if (damage_.failure_mark) keep("/FAILED");
+  return status ? files_->SyncDirectory(kept_path_) : status;
+}
+
+// After a failed sync, the page cache shows bytes that the disk may lack, and that no later sync
+// writes. So the files that are appended to are written anew. A manifest lists a table only after
+// that table's sync has succeeded.
+Status OfflineFileDisk::RewriteDatabases() {
+  if (const Status prepared = PrepareRows(); !prepared) return prepared.error();
+  const Result<std::vector<ReplicaKey>> keys = rows_.List();
+  if (!keys) return keys.error();
+  for (const ReplicaKey key : *keys) {
+    const Result<std::string> copy = NewScratchDirectory();
+    if (!copy) return copy.error();
+    if (const Status cloned = CloneDatabase(*files_, RowsPath(key), *copy); !cloned) {
+      return cloned.error();
+    }
+    // Rows that are still damaged belong to a replica that the next start removes.
+    const auto replaced = rows_.Replace(key, *copy);
+    if (!replaced && replaced.error() != Errc::kCorruption) return replaced.error();
+  }
+  return ReplaceMeta();
+}
+
+Status OfflineFileDisk::RepairDirectory(const std::map<ReplicaKey, Slot>& trims) {
+  DECREE_CHECK(static_cast<bool>(identity_.incarnation));
+  Status status;
+  if (damage_.failure_mark) status = RewriteDatabases();
+  if (status && (damage_.log || damage_.failure_mark)) status = log_->Rewrite(trims);
+  if (status && (damage_.identity || damage_.failure_mark)) {
+    status = WriteIdentity(*files_, path_, identity_);
+  }
+  if (status && damage_.failure_mark) status = files_->RemoveFile(path_ + "/FAILED");
+  return status ? files_->SyncDirectory(path_) : status;
+}
+
+// Until its first identity is in place, a directory has never been used. Other programs also have
+// a "log", so one part of a store is not enough.
+Result<bool> HoldsUsedStore(Files& files, const std::string& path) {
+  const Result<std::vector<std::string>> names = ListIfPresent(files, path);
+  if (!names) return names.error();
+  const auto count = [&](const char* name) { return std::ranges::count(*names, name); };
+  if (count("IDENTITY") > 0) return true;
+  return count("IDENTITY.new") == 0 && count("log") + count("meta") + count("rows") >= 2;
+}
+
 }  // namespace
 
 Result<std::unique_ptr<OfflineDisk>> OpenOfflineDisk(const std::string& path,
                                                      std::shared_ptr<Files> files) {
-  // Reading the identity would make a new store of an empty directory.
-  const Result<bool> has_identity = files->Exists(path + "/IDENTITY");
-  if (!has_identity) return has_identity.error();
-  if (!*has_identity && MayExist(*files, path + "/rows") &&
-      !MayExist(*files, path + "/IDENTITY.new")) {
-    return Error(Errc::kCorruption, path + "/IDENTITY is missing");
-  }
-  if (!*has_identity) {
+  const Result<bool> is_store = HoldsUsedStore(*files, path);
+  if (!is_store) return is_store.error();
+  if (!*is_store) {
     return Error(Errc::kInvalidArgument, path + " contains no node data to recover; check --data");
   }
-  auto lock = LockDirectory(*files, path);
+  auto lock = MayExist(*files, path + "/IDENTITY") ? LockDirectory(*files, path)
+                                                   : files->Lock(path + "/LOCK");
   if (!lock) return lock.error();
-  if (const Status sound = FailureMark(path, files).Check(); !sound) return sound.error();
-  const Result<DiskIdentity> identity = ReadIdentity(*files, path);
-  if (!identity) return identity.error();
-  DECREE_CHECK(!identity->fresh);
-  FileLogOptions log_options;
-  log_options.directory = path + "/log";
-  log_options.create = false;
-  log_options.files = files;
-  Result<std::unique_ptr<FileLog>> log = FileLog::Open(std::move(log_options));
+  Result<std::unique_ptr<SalvagedLog>> log = SalvagedLog::Read(path + "/log", files);
   if (!log) return log.error();
-  auto disk = std::make_unique<OfflineFileDisk>(path, std::move(files), *std::move(lock), *identity,
-                                                *std::move(log));
+  auto disk =
+      std::make_unique<OfflineFileDisk>(path, std::move(files), *std::move(lock), *std::move(log));
   if (const Status loaded = disk->Load(); !loaded) return loaded.error();
   return std::unique_ptr<OfflineDisk>(std::move(disk));
 }

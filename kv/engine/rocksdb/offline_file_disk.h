@@ -10,8 +10,7 @@
 
 namespace decree::store {
 
-// kInvalidArgument: the directory holds no store. kLocked: it is in use. kCorruption: its IDENTITY
-// or its log is damaged.
+// kInvalidArgument: the directory holds no store. kLocked: it is in use. Damage is no error.
 Result<std::unique_ptr<OfflineDisk>> OpenOfflineDisk(const std::string& path,
                                                      std::shared_ptr<Files> files = SystemFiles());
 

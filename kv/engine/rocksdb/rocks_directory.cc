@@ -19,19 +19,6 @@ Status ReadToEnd(const File& file, File* copy) {
   }
 }
 
-Status CloneFile(Files& files, const std::string& from, const std::string& to) {
-  if (IsDataFile(from)) {
-    Status linked = files.Link(from, to);
-    if (linked || linked.error() != Errc::kImpossible) return linked;
-  }
-  const auto source = files.Open(from, File::Mode::kRead);
-  if (!source) return source.error();
-  const auto copy = files.Open(to, File::Mode::kCreate);
-  if (!copy) return copy.error();
-  const Status copied = ReadToEnd(**source, copy->get());
-  return copied ? (*copy)->Sync() : copied;
-}
-
 std::string PathIn(const std::string& directory, const std::string& name) {
   return directory + "/" + name;
 }
@@ -77,6 +64,19 @@ Status ReadAllFiles(Files& files, const std::string& directory) {
     if (const Status read = ReadToEnd(**file, nullptr); !read) return read.error();
   }
   return {};
+}
+
+Status CloneFile(Files& files, const std::string& from, const std::string& to) {
+  if (IsDataFile(from)) {
+    Status linked = files.Link(from, to);
+    if (linked || linked.error() != Errc::kImpossible) return linked;
+  }
+  const auto source = files.Open(from, File::Mode::kRead);
+  if (!source) return source.error();
+  const auto copy = files.Open(to, File::Mode::kCreate);
+  if (!copy) return copy.error();
+  const Status copied = ReadToEnd(**source, copy->get());
+  return copied ? (*copy)->Sync() : copied;
 }
 
 Status CloneDatabase(Files& files, const std::string& from, const std::string& to) {

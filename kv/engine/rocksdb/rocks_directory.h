@@ -25,6 +25,9 @@ Result<std::optional<std::string>> FindCorrectCurrent(Files& files, const std::s
 // Opens every file for writing and reads it to its end.
 Status ReadAllFiles(Files& files, const std::string& directory);
 
+// Makes a copy whose contents are durable.
+Status CloneFile(Files& files, const std::string& from, const std::string& to);
+
 // Makes a durable copy. Tables and blob files never change, so they are hard links if possible.
 Status CloneDatabase(Files& files, const std::string& from, const std::string& to);
 

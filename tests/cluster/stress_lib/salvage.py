@@ -23,6 +23,7 @@ def draw_salvage(planner):
     if planner.nodes > 1 or not planner.take("salvage", 2):
         return None
     return {"kill": rng.random() < 0.3, "also": rng.choice((None, None, "meta", "placement")),
+            "disk": rng.choice((None, None, "log", "log", "IDENTITY", "FAILED")),
             "file": rng.choice(("directory", *_FILE_PATTERNS)),
             "how": rng.choice(("empty", "cut", "flip", "remove"))}
 
@@ -32,9 +33,22 @@ def _damage(rng, database, file, how):
         shutil.rmtree(database)
         return
     candidates = sorted(database.glob(_FILE_PATTERNS[file]))
-    if not candidates:
-        return
-    chosen = rng.choice(candidates)
+    if candidates:
+        _damage_file(rng, rng.choice(candidates), how)
+
+
+def _damage_disk(rng, disk, part, how):
+    if part == "FAILED":
+        (disk / part).touch()
+    elif part == "IDENTITY":
+        _damage_file(rng, disk / part, how)
+    elif how == "remove":  # the removal of only the newest segment cannot be detected
+        shutil.rmtree(disk / part)
+    else:  # nor can a flipped bit in the last write, which looks torn
+        _damage_file(rng, rng.choice(sorted(disk.glob("log/*.log"))), how.replace("flip", "cut"))
+
+
+def _damage_file(rng, chosen, how):
     data = bytearray(chosen.read_bytes())
     chosen.unlink()  # an earlier recovery may keep another link to it
     if how == "flip" and data:
@@ -68,7 +82,7 @@ def _follow_loss(life, rng, report):
     life.history = History(life.model.only(found.keys() - changed))
 
 
-def salvage(life, rng, kill, also, file, how):
+def salvage(life, rng, kill, also, file, how, disk=None):
     store, (node,), kinds = life.store, life.store.members, life.readers.kinds
     life.replace_readers((), rng)
     with store.stopping([node]):
@@ -79,7 +93,11 @@ def salvage(life, rng, kill, also, file, how):
         shards = [rows for rows in replicas if not rows.name.startswith(_PLACEMENT)]
         others = {None: [], "meta": [rng.choice(disks) / "meta"],
                   "placement": [rows for rows in replicas if rows not in shards]}[also]
-        for database in rng.sample(shards, rng.choice((1, len(shards)))) + others:
+        if disk:
+            _damage_disk(rng, rng.choice(disks), disk, how)
+            others = []  # with these, too little may be left to identify the node
+        count = rng.choice((0, 0, 1) if disk else (1, len(shards)))
+        for database in rng.sample(shards, count) + others:
             _damage(rng, database, file, how)
         report = _recover(node)
         life.note(report)

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "kv/base/unknown_format.h"
 #include "server/node/control/startup/metadata_check.h"
 
 namespace decree::node {
@@ -29,6 +30,7 @@ class NodeInspection {
     const bool never_served = node_.map.shards.empty() && node_.identity.cluster;
     if (node_.map.nodes.size() > 1 || (never_served && !node_.identity.founder)) return WithPeers();
     for (store::OfflineDisk* disk : node_.disks) {
+      if (const Status rebuilt = CompleteIdentity(*disk); !rebuilt) return rebuilt.error();
       if (const Status rebuilt = CompleteMetadata(*disk); !rebuilt) return rebuilt.error();
       if (const Status read = InspectShards(*disk); !read) return read.error();
     }
@@ -44,12 +46,17 @@ class NodeInspection {
   }
 
   Result<std::optional<InspectedNode>> WithPeers() const {
+    const auto refusal = [](const store::Disk& disk, const Error& error) {
+      return Error(Errc::kImpossible, error.detail() + "; this node has peers, so move " +
+                                          disk.path() +
+                                          " aside, and start with an empty directory and --join");
+    };
+    for (const store::OfflineDisk* disk : node_.disks) {
+      if (const auto& damage = disk->directory_damage().first()) return refusal(*disk, *damage);
+    }
     for (const auto& [disk, error] : node_.damaged_metadata) {
       const auto identity = Catalog(*disk).LoadIdentity();
-      if (!disk->meta_damage() && identity && *identity) continue;
-      return Error(Errc::kImpossible, error.detail() + "; this node has peers, so move " +
-                                          disk->path() +
-                                          " aside, and start with an empty directory and --join");
+      if (disk->meta_damage() || !identity || !*identity) return refusal(*disk, error);
     }
     return std::optional<InspectedNode>();
   }
@@ -107,6 +114,7 @@ class NodeInspection {
 
   Status InspectPlacement() {
     Epoch newest = node_.map.placement.epoch;
+    bool may_be_outdated = false;
     for (store::OfflineDisk* disk : node_.disks) {
       const Result<std::vector<ReplicaShell>> shells = PlacementShellsOf(*disk);
       if (!shells) return shells.error();
@@ -118,14 +126,64 @@ class NodeInspection {
         const consensus::Config& config = replica.facts->config;
         if (replica.placement->Members().size() > 1) node_.map = replica.placement->Map();
         if (config.epoch < newest || !config.IsVoter(shell.key.replica)) continue;
+        if (replica.may_lack_slots && replica.placement->Map().version < node_.map.version)
+          continue;
         newest = config.epoch;
         state_ = replica.placement;
+        may_be_outdated = replica.may_lack_slots;
       }
     }
     if (!state_) return {};
     node_.map = state_->Map();
-    node_.tokens = state_->Tokens();
-    node_.format_level = state_->format_level();
+    if (!may_be_outdated || state_->Tokens().version > node_.tokens.version) {
+      node_.tokens = state_->Tokens();
+    }
+    if (!may_be_outdated || state_->format_level() > node_.format_level) {
+      node_.format_level = state_->format_level();
+    }
+    return {};
+  }
+
+  // The disks on which the map places this directory's replicas, or else those with its path.
+  Result<std::set<Incarnation>> FindIncarnations(store::OfflineDisk& disk) const {
+    const Result<std::vector<ReplicaShell>> shells = Catalog(disk).LoadShells();
+    Result<std::vector<ReplicaKey>> keys = disk.ListRows();
+    if (!shells || !keys) return shells ? keys.error() : shells.error();
+    for (const ReplicaShell& shell : *shells) keys->push_back(shell.key);
+    std::set<Incarnation> found;
+    for (const ReplicaKey& key : *keys) {
+      const ShardEntry* const entry = node_.map.cluster ? node_.map.Find(key.shard) : nullptr;
+      if (entry == nullptr) continue;
+      for (const ReplicaPlace& place : entry->replicas) {
+        if (place.replica == key.replica && place.disk) found.insert(place.disk);
+      }
+    }
+    if (!found.empty() || !state_) return found;
+    for (const rebalance::DiskRecord& record : state_->Node(node_.map.nodes.front().node)->disks) {
+      if (record.path == disk.path()) found.insert(record.incarnation);
+    }
+    return found;
+  }
+
+  // Only its metadata can show that a directory belongs with the others.
+  Status CompleteIdentity(store::OfflineDisk& disk) {
+    const std::optional<Error>& damage = disk.directory_damage().identity;
+    if (!damage) return {};
+    const Result<std::optional<Identity>> owner = Catalog(disk).LoadIdentity();
+    const Result<std::set<Incarnation>> found = FindIncarnations(disk);
+    if (!owner || !found) return owner ? found.error() : owner.error();
+    if (found->size() != 1 || (!*owner && node_.disks.size() > 1)) {
+      return Error(Errc::kCorruption, damage->detail() + ", and nothing else identifies the disk");
+    }
+    FormatLevel level = node_.format_level;
+    for (const store::OfflineDisk* other : node_.disks) {
+      level = std::max(level, other->format_level());
+      if (other->incarnation() != *found->begin()) continue;
+      return Error(Errc::kInvalidArgument,
+                   disk.path() + " is a copy of " + other->path() + "; check --data");
+    }
+    if (level > kNewestFormatLevel) return UnknownFormat(disk.path(), level, kNewestFormatLevel);
+    disk.AssumeIdentity(*found->begin(), level);
     return {};
   }
 

@@ -1,5 +1,5 @@
-// Reads all data directories of a stopped node that has no peers. It changes no file. Metadata that
-// was lost is rebuilt in the disks' memory, from the placement group's state.
+// Reads all data directories of a stopped node that has no peers. It changes no file. Metadata and
+// identities that were lost are rebuilt in the disks' memory, from the placement group's state.
 #pragma once
 
 #include <optional>

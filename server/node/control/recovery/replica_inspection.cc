@@ -1,6 +1,7 @@
 #include "server/node/control/recovery/replica_inspection.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "consensus/replica.h"
@@ -36,13 +37,21 @@ Status ApplyLog(store::StateMachine& machine, const InspectedReplica& of,
   log.shard = key.shard;
   log.range = machine.facts().split.range;
   if (log.applied < log.trimmed) return incomplete;
-  const Slot watermark = log.watermark;
+  const bool has_gaps = of.disk->directory_damage().log_has_gaps;
+  std::map<Slot, Epoch> vote_epochs;
+  for (const consensus::Vote& vote : log.votes) {
+    if (has_gaps) vote_epochs[vote.slot] = vote.ballot.epoch;
+  }
+  const Slot needed = has_gaps ? of.last_slot : log.watermark;
   const consensus::Replica replica(key.replica, std::move(log), {}, 0, {});
-  if (replica.chosen() < watermark) return incomplete;
   while (const auto next = NextChosen(replica, machine.facts())) {
+    // A gap may hide the vote that replaced one of an earlier epoch.
+    const auto vote = vote_epochs.find(next->slot);
+    if (vote != vote_epochs.end() && vote->second < machine.facts().config.epoch) break;
     if (const auto applied = machine.Apply({*next}); !applied) return applied.error();
   }
-  return {};
+  const Slot reached = has_gaps ? machine.facts().applied : replica.chosen();
+  return reached >= needed || of.may_lack_slots ? Status() : incomplete;
 }
 
 // Brings `rows` to the end of the log. Only on success does it set the state in `replica`.
@@ -84,15 +93,26 @@ Result<LosslessRepair> FindRepair(const store::Engine* rows, const consensus::Re
 }
 
 Result<InspectedReplica> InspectOnce(store::OfflineDisk& disk, const ReplicaShell& shell,
-                                     const consensus::Recovered& log) {
-  InspectedReplica replica{.disk = &disk, .shell = shell};
+                                     const consensus::Recovered& log, bool may_lack_slots) {
+  InspectedReplica replica{.disk = &disk, .shell = shell, .may_lack_slots = may_lack_slots};
   replica.last_slot = std::max(log.trimmed, log.watermark);
   replica.last_epoch = log.promised.epoch;
   for (const auto& vote : log.votes) replica.last_slot = std::max(replica.last_slot, vote.slot);
   for (const auto& each : log.chosen) replica.last_slot = std::max(replica.last_slot, each.slot);
   const Result<store::OfflineDisk::Rows> rows = disk.ReadRows(shell.key);
+  if (rows) {
+    const auto stored = store::ReadFacts(*rows->engine);
+    if (IsOtherThanDamage(stored)) return stored.error();
+    if (stored) replica.stored_slot = stored->value_or(store::MachineFacts()).applied;
+  }
   const Status replayed = rows ? Replay(*rows->engine, log, replica) : rows.error();
   if (IsOtherThanDamage(replayed)) return replayed.error();
+  if (may_lack_slots) {
+    replica.damage = replayed ? rows->bad_file : replayed.error();
+    if (!replica.damage) replica.damage = disk.directory_damage().log;
+    replica.repair = LosslessRepair::kImpossible;
+    return replica;
+  }
   if (replayed && !rows->bad_file) {
     replica.damage = rows->bad_current;
     if (replica.damage) replica.repair = LosslessRepair::kRewriteCurrent;
@@ -103,6 +123,16 @@ Result<InspectedReplica> InspectOnce(store::OfflineDisk& disk, const ReplicaShel
   if (!repair) return repair.error();
   replica.repair = *repair;
   return replica;
+}
+
+// Despite a gap, a replica lacks nothing if its last slot is known and all before it can be read.
+Result<InspectedReplica> Inspect(store::OfflineDisk& disk, const ReplicaShell& shell,
+                                 const consensus::Recovered& log) {
+  if (disk.LogKnowsLastSlot(shell.key)) {
+    Result<InspectedReplica> replica = InspectOnce(disk, shell, log, /*may_lack_slots=*/false);
+    if (!replica || replica->facts || !disk.directory_damage().log_has_gaps) return replica;
+  }
+  return InspectOnce(disk, shell, log, /*may_lack_slots=*/true);
 }
 
 Error NotDamage(const Error& error, const std::string& directory) {
@@ -121,10 +151,10 @@ Error NotDamage(const Error& error, const std::string& directory) {
 Result<InspectedReplica> InspectReplica(store::OfflineDisk& disk, const ReplicaShell& shell) {
   const Result<consensus::Recovered> log = disk.log().Recover(shell.key);
   if (!log) return log.error();
-  Result<InspectedReplica> replica = InspectOnce(disk, shell, *log);
+  Result<InspectedReplica> replica = Inspect(disk, shell, *log);
   if (replica && replica->damage) {
     const Status access = disk.CheckAccess(shell.key);
-    replica = access ? InspectOnce(disk, shell, *log) : access.error();
+    replica = access ? Inspect(disk, shell, *log) : access.error();
   }
   if (!replica) return NotDamage(replica.error(), disk.RowsPath(shell.key));
   return replica;
@@ -140,7 +170,7 @@ Result<store::OfflineDisk::Rows> ReadInspectedRows(const InspectedReplica& repli
                           ? Result<Rows>(Rows{.engine = disk.NewEmptyRows()})
                           : disk.ReadRows(replica.shell.key);
   if (!rows) return rows;
-  InspectedReplica again{.disk = &disk, .shell = replica.shell};
+  InspectedReplica again = replica;
   const Status replayed = Replay(*rows->engine, *log, again);
   if (!replayed) return replayed.error();
   return rows;

@@ -26,6 +26,9 @@ struct InspectedReplica {
   ReplicaShell shell;
   LosslessRepair repair = LosslessRepair::kNotNeeded;
   std::optional<Error> damage;  // set unless no repair is needed
+  // A gap in the log may hide its latest slots. Its state then ends before the first missing one.
+  bool may_lack_slots = false;
+  Slot stored_slot;  // the last that its rows have without the log
   // The highest that its log mentions.
   Slot last_slot;
   Epoch last_epoch;
@@ -37,8 +40,7 @@ struct InspectedReplica {
   bool is_whole() const { return repair != LosslessRepair::kImpossible; }
 };
 
-// Damage is a result. An error is anything else, such as a lack of permissions or descriptors, or
-// a damaged log.
+// Damage is a result. An error is anything else, such as a lack of permissions or descriptors.
 Result<InspectedReplica> InspectReplica(store::OfflineDisk& disk, const ReplicaShell& shell);
 
 // The rows at the end of the replica's log. It must have `facts`.

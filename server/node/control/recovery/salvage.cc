@@ -1,6 +1,7 @@
 #include "server/node/control/recovery/salvage.h"
 
 #include <algorithm>
+#include <map>
 
 #include "kv/base/bug.h"
 #include "kv/state/row_salvage.h"
@@ -25,7 +26,9 @@ std::vector<store::OfflineDisk*> ChangedDisks(const InspectedNode& node, const S
   for (const InspectedReplica* replica : ChangedBy(plan)) changed.insert(replica->disk);
   for (const auto& [disk, damage] : node.damaged_metadata) changed.insert(disk);
   std::vector<store::OfflineDisk*> disks = node.disks;
-  std::erase_if(disks, [&](const store::OfflineDisk* disk) { return !changed.contains(disk); });
+  std::erase_if(disks, [&](const store::OfflineDisk* disk) {
+    return !changed.contains(disk) && !disk->directory_damage().first();
+  });
   return disks;
 }
 
@@ -34,6 +37,7 @@ Status KeepDamagedFiles(const InspectedNode& node, const SalvagePlan& plan,
   Status status;
   for (store::OfflineDisk* disk : ChangedDisks(node, plan)) {
     if (status) status = disk->KeepReport(report);
+    if (status) status = disk->KeepDirectoryFiles();
   }
   for (const auto& [disk, damage] : node.damaged_metadata) {
     if (status) status = disk->KeepMeta();
@@ -74,6 +78,23 @@ Status WriteRebuiltRows(const RebuiltShard& shard, const SalvagePlan& plan,
                               std::to_string(*keys));
 }
 
+// A new log must say what the rows have to hold where it cannot replay them, or a later loss of
+// the rows would go unnoticed.
+std::map<ReplicaKey, Slot> TrimsOf(const store::OfflineDisk& disk, const InspectedNode& node,
+                                   const SalvagePlan& plan) {
+  std::map<ReplicaKey, Slot> trims;
+  for (const InspectedReplica& replica : node.replicas) {
+    const bool keeps_rows = replica.is_whole() && replica.repair != LosslessRepair::kReplayLog;
+    if (replica.disk == &disk && keeps_rows && disk.directory_damage().log_has_gaps) {
+      trims[replica.shell.key] = replica.stored_slot;
+    }
+  }
+  for (const RebuiltShard& shard : plan.rebuilt) {
+    if (shard.voter->disk == &disk) trims[shard.voter->shell.key] = shard.facts.applied;
+  }
+  return trims;
+}
+
 // The order lets a repeated salvage reach the same result. A new child is rebuilt only because its
 // parent or the placement group is damaged, so it goes before them. The extra replicas may be the
 // sources of others, so they go last.
@@ -99,6 +120,10 @@ Status CarryOut(const InspectedNode& node, const SalvagePlan& plan) {
   for (store::OfflineDisk* disk : node.disks) {
     if (status && unsaved.contains(disk)) status = disk->SaveMeta();
   }
+  for (store::OfflineDisk* disk : node.disks) {
+    if (!disk->directory_damage().first()) continue;
+    if (status) status = disk->RepairDirectory(TrimsOf(*disk, node, plan));
+  }
   return status;
 }
 
@@ -115,7 +140,9 @@ Result<SalvageOutcome> Salvage(const std::vector<store::OfflineDisk*>& disks,
   if (!plan) return plan.error();
   const std::vector<store::OfflineDisk*> changed = ChangedDisks(node, *plan);
   SalvageOutcome outcome{.found_damage = !changed.empty(), .report = DescribeSalvage(node, *plan)};
-  for (const RebuiltShard& shard : plan->rebuilt) outcome.lost.push_back(shard.shard());
+  for (const RebuiltShard& shard : plan->rebuilt) {
+    if (!shard.keeps_all_keys()) outcome.lost.push_back(shard.shard());
+  }
   if (!outcome.lost.empty() && outcome.lost.front() != kPlacementShard) {
     outcome.report += kLossWarning;
   }

@@ -2,7 +2,8 @@
 //
 // Nothing is changed without `accept_loss`. With it, the report and the damaged files are kept
 // before the first change. Each replica then changes atomically, so a salvage that a crash has cut
-// off can be repeated, and until then a start still refuses the replicas that are left.
+// off can be repeated, and until then a start still refuses the replicas that are left. A damaged
+// log is replaced last, so no start runs without the writes that could be saved from it.
 #pragma once
 
 #include <optional>
@@ -24,7 +25,8 @@ struct SalvageOptions {
 struct SalvageOutcome {
   bool has_peers = false;  // nothing was judged
   bool found_damage = false;
-  std::vector<ShardId> lost = {};  // the shards that lose data, in order; the placement group too
+  std::vector<ShardId> lost =
+      {};  // the shards that may lose data, in order; the placement group too
   std::string report = {};
 };
 

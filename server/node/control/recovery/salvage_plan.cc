@@ -29,6 +29,12 @@ class SalvagePlanner {
   }
 
   Result<SalvagePlan> Run() {
+    for (const store::OfflineDisk* disk : node_.disks) {
+      const std::optional<Error>& damage = disk->directory_damage().first();
+      if (!damage || !only_) continue;
+      return Error(Errc::kInvalidArgument,
+                   damage->detail() + "; this concerns every shard there, so use --recover all");
+    }
     if (!node_.map.cluster) {
       const auto lost = std::ranges::find(node_.replicas, false, &InspectedReplica::is_whole);
       if (lost != node_.replicas.end()) {
@@ -126,7 +132,8 @@ class SalvagePlanner {
     store::MachineFacts source{.time_ms = now_ms_};
     const ShardEntry* const entry = node_.map.Find(shard);
     Epoch epoch = entry != nullptr ? entry->epoch : Epoch();
-    Slot slot;
+    // The slot of a change of tokens is their version, which must rise even if the log is lost.
+    Slot slot{shard == kPlacementShard ? node_.tokens.version.slot : 0};
     for (const InspectedReplica* replica : FollowersOf(shard)) {
       if (replica != &voter) extra_.insert(replica);
       epoch = std::max(epoch, replica->last_epoch);
@@ -163,10 +170,12 @@ class SalvagePlanner {
     if (is_voter) {
       for (const HeldLocks& held : replica.locks) {
         const RebuiltShard* const home = FindRebuilt(held.home);
-        if (home != nullptr && (!home->source || home->is_outdated())) plan_.locks.push_back(held);
+        const bool home_forgets = home != nullptr && (!home->source || home->is_outdated());
+        if (home_forgets || replica.may_lack_slots) plan_.locks.push_back(held);
       }
     }
     if (is_voter && FindRebuilt(shard)) return;
+    if (is_voter && !replica.damage && shard != kPlacementShard) ++plan_.intact_shards;
     if (extra_.contains(&replica)) return plan_.removed.push_back(&replica);
     if (!replica.damage) return;
     if (!IsSelected(shard)) return plan_.skipped.push_back(&replica);
@@ -213,6 +222,7 @@ class SalvagePlanner {
                           .outcome = "ok"};
     for (const InspectedReplica& replica : node_.replicas) {
       state.last_replica = std::max(state.last_replica, replica.shell.key.replica);
+      state.last_move = std::max(state.last_move, replica.shell.move);
       if (!replica.facts) continue;
       const consensus::Config& config = replica.facts->config;
       state.last_move = std::max({state.last_move, config.ended_move, config.open_move});

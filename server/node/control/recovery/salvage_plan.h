@@ -23,7 +23,15 @@ struct RebuiltShard {
 
   ShardId shard() const { return voter->shell.key.shard; }
   // The source may lack the latest writes.
-  bool is_outdated() const { return source != nullptr && (source != voter || voter->is_whole()); }
+  bool is_outdated() const {
+    return source != nullptr && (source != voter || voter->is_whole() || voter->may_lack_slots);
+  }
+  // Until a split has been counted, the source's number includes the keys of the other half.
+  bool keeps_all_keys() const {
+    if (source == nullptr || is_outdated()) return false;
+    const std::optional<store::MachineFacts>& before = source->facts;
+    return before && !before->split.sweep_from && before->keys == keys;
+  }
 };
 
 // It points into the InspectedNode.
@@ -35,9 +43,11 @@ struct SalvagePlan {
   std::vector<const InspectedReplica*> skipped;          // damaged, and not selected
   std::vector<ShardId> elsewhere;                        // on a directory that was not given
   std::vector<HeldLocks> locks;                          // whose decision may be lost
+  std::size_t intact_shards = 0;
 };
 
 // `only` selects shards; none: all. kCorruption: the node has lost data, and has no shard map.
+// kInvalidArgument: the damage concerns a whole directory, but not all shards are selected.
 Result<SalvagePlan> PlanSalvage(const InspectedNode& node,
                                 const std::optional<std::set<ShardId>>& only, WallMs now_ms);
 

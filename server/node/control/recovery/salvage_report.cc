@@ -1,7 +1,5 @@
 #include "server/node/control/recovery/salvage_report.h"
 
-#include <algorithm>
-
 #include "kv/base/cluster_name.h"
 
 namespace decree::node {
@@ -28,6 +26,8 @@ std::string OutcomeOf(const RebuiltShard& shard) {
   }
   if (shard.source == nullptr || !shard.source->facts) return "loses all its keys";
   const std::string keys = std::to_string(shard.keys);
+  if (shard.keeps_all_keys()) return "is rebuilt with all its " + keys + " keys";
+  if (shard.voter->may_lack_slots) return "keeps " + keys + " keys, and may lose recent writes";
   if (shard.is_outdated()) {
     return "keeps " + keys + " keys from an unfinished move or split, and may lose recent writes";
   }
@@ -38,6 +38,20 @@ std::string OutcomeOf(const RebuiltShard& shard) {
   }
   return "loses " + std::to_string(before.keys - shard.keys) + " of its " +
          std::to_string(before.keys) + " keys";
+}
+
+std::string DescribeDirectory(const store::DirectoryDamage& damage) {
+  std::string text;
+  const auto add = [&](const std::optional<Error>& error, const std::string& outcome) {
+    if (error) text += "  " + outcome + "\n    " + error->detail() + "\n";
+  };
+  add(damage.identity, "the directory's identity is rebuilt without loss");
+  add(damage.log,
+      damage.log_has_gaps
+          ? "the log is rebuilt from what can be read; only shards named below are affected"
+          : "the log is rebuilt without loss");
+  add(damage.failure_mark, "the failure mark is removed; make sure that the disk is healthy");
+  return text;
 }
 
 std::string DescribeUndecided(const std::vector<HeldLocks>& locks) {
@@ -56,6 +70,7 @@ std::string DescribeUndecided(const std::vector<HeldLocks>& locks) {
 std::string DescribeSalvage(const InspectedNode& node, const SalvagePlan& plan) {
   std::string text = "node " + ToString(node.identity.node) + " of cluster " +
                      ClusterName(node.identity.cluster) + ":\n";
+  for (const auto* disk : node.disks) text += DescribeDirectory(disk->directory_damage());
   for (const auto& [disk, damage] : node.damaged_metadata) {
     text += "  the node's metadata is rebuilt without loss\n    " + damage.detail() + "\n";
   }
@@ -68,12 +83,8 @@ std::string DescribeSalvage(const InspectedNode& node, const SalvagePlan& plan) 
   for (const ShardId shard : plan.elsewhere) {
     text += "  " + ShardTitle(shard) + " is in a directory that was not given, and is unchanged\n";
   }
-  const auto intact = std::ranges::count_if(node.replicas, [&](const InspectedReplica& replica) {
-    return !replica.damage && replica.shell.key.shard != kPlacementShard &&
-           std::ranges::count(plan.removed, &replica) == 0 &&
-           std::ranges::count(plan.rebuilt, &replica, &RebuiltShard::voter) == 0;
-  });
-  text += "  intact shards: " + std::to_string(intact) + "\n" + DescribeUndecided(plan.locks);
+  text += "  intact shards: " + std::to_string(plan.intact_shards) + "\n";
+  text += DescribeUndecided(plan.locks);
   for (const store::OfflineDisk* disk : node.disks) {
     for (const std::string& path : disk->earlier_kept_paths()) {
       text += "An earlier recovery left its report and the damaged files in " + path + ".\n";
