@@ -42,8 +42,8 @@ std::optional<Result<BackupReport>> CopyCluster(const BackupRequest& request,
   }
   auto manifest = (*writer)->FinishPartial(run.gaps());
   if (!manifest) return manifest.error();
-  return BackupReport{*std::move(manifest),     (*writer)->base(),   run.bytes_read(),
-                      run.whole_transactions(), run.paused(),        run.refusals(),
+  return BackupReport{*std::move(manifest),     (*writer)->base(),    run.bytes_read(),
+                      run.whole_transactions(), run.paused(),         run.refusals(),
                       run.one_instant(),        run.instant_missed(), run.damaged()};
 }
 

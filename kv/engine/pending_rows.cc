@@ -233,6 +233,7 @@ void PendingRows::ReadInBackground(std::function<void(const RowView&)> job) {
 
 template <class Callback>
 void PendingRows::AfterPending(void (Engine::*operation)(Callback), Callback done) {
+  if (flush_observer_) flush_observer_();
   Freeze([operation, done = std::move(done)](const Result<Engine*>& engine) {
     if (engine) return ((*engine)->*operation)(done);
     if (done) done(engine.error());

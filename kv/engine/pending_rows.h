@@ -42,6 +42,8 @@ class PendingRows : public Engine {
   void DeferRows(std::function<void(RowBatch&)> source) { deferred_ = std::move(source); }
   using Observer = std::function<void(std::span<const RowChange>)>;
   void Observe(Observer observer) { observer_ = std::move(observer); }  // of each commit
+  // It runs at each call of Flush, Checkpoint or Compact, which all make the rows durable.
+  void ObserveFlushes(std::function<void()> observer) { flush_observer_ = std::move(observer); }
   std::shared_ptr<RowCut> TakeCut(RowCutOptions options);
   bool HasCut(const RowCut& cut) const;
   // Call this before other threads read. With `verify`, which needs a single thread, every hit is
@@ -106,6 +108,7 @@ class PendingRows : public Engine {
   bool engine_has_memory_ = true;  // for a table of bulk work
   std::function<void(RowBatch&)> deferred_;
   Observer observer_;
+  std::function<void()> flush_observer_;
   std::vector<std::weak_ptr<RowCut>> cuts_;
   std::shared_ptr<RowCache> cache_;  // may be null
   RowCache::Owner owner_ = 0;

@@ -259,6 +259,19 @@ TEST_F(InvariantsTest, Inv8WhatOnlyTheRowsToldGoesWithOldRowsAndNothingElse) {
   EXPECT_TRUE(Reported("INV-8 forgot"));
 }
 
+TEST_F(InvariantsTest, Inv8ARepairExcusesOnlyTheNextLife) {
+  Persist record;
+  record.chosen.push_back({Slot{1}, Command("a")});
+  invariants.Durable(ReplicaId{1}, record);
+  OneReplica fresh;
+  invariants.RowsRepaired(ReplicaId{1});
+  invariants.Restarted(fresh.replica());
+  EXPECT_TRUE(invariants.ok());
+  invariants.Durable(ReplicaId{1}, record);
+  invariants.Restarted(fresh.replica());
+  EXPECT_TRUE(Reported("INV-8 forgot"));
+}
+
 TEST_F(InvariantsTest, Inv8OldRowsOfAnotherReplicaExcuseNothing) {
   Persist record;
   record.chosen.push_back({Slot{1}, Command("a")});

@@ -417,6 +417,9 @@ void Invariants::Restarted(const Replica& replica) {
   Seen& seen = seen_[self];
   if (lease_.holder == self) lease_ = HeldLease{};
   if (buried_.count(self) != 0) Violate(self, "INV-14 opened again after it was buried");
+  if (rows_repaired_.erase(self) != 0) {
+    seen.durable_chosen = std::max(seen.watermark, std::min(seen.durable_chosen, replica.chosen()));
+  }
   if (replica.chosen() < (rows_put_back_.contains(self) ? seen.watermark : seen.durable_chosen)) {
     Violate(self, "INV-8 forgot what it knew to be chosen");
   }

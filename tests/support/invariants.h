@@ -74,6 +74,8 @@ class Invariants {
   // Somebody put old rows back under this replica. It can tell as far as its log says how much was
   // chosen; what the rows alone told is forgotten with them (INV-8).
   void RowsPutBack(ReplicaId replica) { rows_put_back_.insert(replica); }
+  // The same, but only for the replica's next life, which may begin with a repair's older rows.
+  void RowsRepaired(ReplicaId replica) { rows_repaired_.insert(replica); }
   // The tombstone of a replica is durable: it may go on for a moment, but starts no new life.
   void Buried(ReplicaId replica);
   // Its removal was acknowledged.
@@ -178,6 +180,7 @@ class Invariants {
   std::set<ReplicaId> buried_;
   std::set<ReplicaId> destroyed_;
   std::set<ReplicaId> rows_put_back_;
+  std::set<ReplicaId> rows_repaired_;
   std::vector<std::string> violations_;
 };
 

@@ -257,7 +257,7 @@ Result<std::string> OfflineFileDisk::FindRows(ReplicaKey key) const {
 }
 
 Result<std::string> OfflineFileDisk::NewScratchDirectory() {
-  const std::string directory = scratch_.emplace_back(rows_.FreshName());
+  std::string directory = scratch_.emplace_back(rows_.FreshName());
   Status status = files_->RemoveTree(directory);
   if (status) status = MakeDirectories(*files_, directory);
   if (!status) return status.error();

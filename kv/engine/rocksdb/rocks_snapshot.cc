@@ -40,9 +40,11 @@ class RocksSnapshot : public SnapshotSource {
     if (!names) return names.error();
     for (const std::string& name : *names) {
       const auto file = filesystem_->Open(directory_ + "/" + name, File::Mode::kRead);
-      if (!file) return file.error();
-      const Result<std::uint64_t> bytes = (*file)->Size();
-      if (!bytes) return bytes.error();
+      const Result<std::uint64_t> bytes = file ? (*file)->Size() : file.error();
+      if (!bytes) {
+        ReportSuspicion(*use_, bytes.error());
+        return bytes.error();
+      }
       // Unlike 7.8, newer RocksDB versions add the unused write-ahead log to a checkpoint.
       if (*bytes == 0 && name.ends_with(".log")) continue;
       const auto sum = sums.find(name);
@@ -61,9 +63,9 @@ class RocksSnapshot : public SnapshotSource {
       if (known.name != file) continue;
       if (offset >= known.bytes) return std::string();
       const auto opened = filesystem_->Open(directory_ + "/" + file, File::Mode::kRead);
-      if (!opened) return opened.error();
       Result<std::string> bytes =
-          (*opened)->ReadAt(offset, std::min<std::uint64_t>(size, known.bytes - offset));
+          opened ? (*opened)->ReadAt(offset, std::min<std::uint64_t>(size, known.bytes - offset))
+                 : opened.error();
       bytes ? CheckBytes(known, offset, *bytes) : ReportSuspicion(*use_, bytes.error());
       return bytes;
     }

@@ -35,6 +35,12 @@ std::size_t ReplicatedBytes(const consensus::Message& message) {
 
 void LogTruncator::Open(Slot disk_trimmed) {
   disk_trimmed_ = disk_trimmed;
+  // In a later task, because the records of this pass must reach the log before their watermark.
+  engine_.ObserveFlushes(context_.Guard([this] {
+    const Slot slot = machine_.facts().applied;
+    if (replica_.config().voters.size() < 2 || slot <= replica_.durable_chosen()) return;
+    context_.env().executor().Post(context_.Guard([this, slot] { StoreWatermark(slot); }));
+  }));
   context_.env().flush_scheduler().Add(context_.key(), {context_.Guard([this] { Flush(); }),
                                                         context_.Guard([this] { loop_.Mark(); })});
 }
@@ -79,17 +85,23 @@ void LogTruncator::OnApplied(const std::vector<consensus::ChosenDecree>& run) {
   if (!watches_watermark_ && replica_.config().voters.size() > 1) StoreWatermarkIfIdle();
 }
 
-// The watermark is otherwise stored only with a later record, so the flushed rows of an idle shard
-// would pass it. The next start would then drop the log (log_replay.h), which a repair may need.
+// The engine also flushes by itself, such as when an idle database closes.
 void LogTruncator::StoreWatermarkIfIdle() {
   watches_watermark_ = true;
   const auto check = [this, slot = machine_.facts().applied] {
     if (machine_.facts().applied > slot) return StoreWatermarkIfIdle();
     watches_watermark_ = false;
-    if (replica_.durable_chosen() < slot)
-      disk_.log().Append(context_.key(), {.watermark = slot}, [](const Status&) {});
+    StoreWatermark(slot);
   };
   context_.env().executor().RunAt(context_.Now() + kWatermarkDelay, context_.Guard(check));
+}
+
+// The watermark is otherwise stored only with a later record, so the flushed rows of an idle shard
+// would pass it. The next start would then drop the log (log_replay.h), which a repair may need.
+void LogTruncator::StoreWatermark(Slot slot) {
+  if (slot <= std::max(stored_watermark_, replica_.durable_chosen())) return;
+  stored_watermark_ = slot;
+  disk_.log().Append(context_.key(), {.watermark = slot}, [](const Status&) {});
 }
 
 // The log below the durable rows does not count, because a flush cannot shorten it.

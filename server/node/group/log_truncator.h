@@ -6,6 +6,7 @@
 
 #include "consensus/replica.h"
 #include "kv/engine/disk.h"
+#include "kv/engine/pending_rows.h"
 #include "kv/state/state_machine.h"
 #include "rebalance/move/move.h"
 #include "server/node/context/damage_detector.h"
@@ -20,7 +21,7 @@ class LogTruncator {
  public:
   // `machine` has just been opened, so everything that it has applied is durable.
   LogTruncator(const ReplicaContext& context, HostLoop& loop, consensus::Replica& replica,
-               store::Disk& disk, store::Engine& engine, const store::StateMachine& machine,
+               store::Disk& disk, store::PendingRows& engine, const store::StateMachine& machine,
                const Applier& applier, TransferSender& sender, const DamageDetector& damage)
       : context_(context),
         loop_(loop),
@@ -70,6 +71,7 @@ class LogTruncator {
   void TrimTo(Slot slot);
   void TrimDiskTo(Slot slot);
   void StoreWatermarkIfIdle();
+  void StoreWatermark(Slot slot);
   void NoteKept(std::size_t bytes);
   Slot TailFrom() const;
   Slot SlowestMember() const;
@@ -78,7 +80,7 @@ class LogTruncator {
   HostLoop& loop_;
   consensus::Replica& replica_;
   store::Disk& disk_;
-  store::Engine& engine_;
+  store::PendingRows& engine_;
   const store::StateMachine& machine_;
   const Applier& applier_;
   TransferSender& sender_;
@@ -93,9 +95,10 @@ class LogTruncator {
   std::size_t unflushed_bytes_ = 0;  // of applied decrees above it
   std::size_t refused_bytes_ = 0;    // of the last message with writes; 0: it was admitted
   bool flushing_ = false;
-  bool release_log_ = false;    // after the next flush
+  bool release_log_ = false;  // after the next flush
   bool release_is_delayed_ = false;
   Slot disk_trimmed_;
+  Slot stored_watermark_;  // by a record of its own
   bool watches_watermark_ = false;
   std::size_t kept_bytes_ = 0;  // this replica's share of HostEnv::kept_log()
 };

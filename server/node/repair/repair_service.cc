@@ -33,15 +33,26 @@ void RepairService::OnDamage(store::Disk& disk, ReplicaKey key, const Error& err
   CarryOut(repair, repair.controller.OnOpened());
 }
 
-void RepairService::OnOpening(ReplicaKey key) {
+bool RepairService::OnOpening(ReplicaKey key, const std::shared_ptr<store::Staging>& received) {
+  bool may_install = true;
+  std::erase_if(installing_, [](const Installing& entry) { return entry.copy.expired(); });
+  for (Installing& entry : installing_) {
+    if (entry.key != key) continue;
+    if (entry.copy.lock() != received) {
+      entry.overtaken = true;
+    } else if (received) {
+      may_install = !entry.overtaken;
+    }
+  }
   const auto found = repairs_.find(key);
-  if (found == repairs_.end()) return;
+  if (found == repairs_.end()) return may_install;
   Repair& repair = found->second;
   repair.scope.Cancel();
   repair.transfer.reset();
   repair.partial = {};
   repair.copy.reset();
   repair.controller.OnOpening();
+  return may_install;
 }
 
 void RepairService::OnOpened(ReplicaKey key, bool replaced) {
@@ -49,7 +60,7 @@ void RepairService::OnOpened(ReplicaKey key, bool replaced) {
   if (found == repairs_.end()) return;
   if (!replaced) {
     if (const auto host = hosts_.FindHost(key)) host->damage().MarkDamaged();
-    OnOpening(key);  // two openings may overlap
+    OnOpening(key, nullptr);  // two openings may overlap
     return CarryOut(found->second, found->second.controller.OnOpened());
   }
   SOMETIMES(replica_repaired_in_place);
@@ -110,9 +121,7 @@ void RepairService::CarryOut(Repair& repair, const RepairAction& action) {
     case kTransfer:
       return Transfer(repair, action.source);
     case kInstall:
-      DECREE_CHECK(repair.copy && !hosts_.FindHost(key));
-      if (env_.config().watch) env_.config().watch->RowsRepaired(key);
-      return listener_.OnTransferReceived(repair.disk, key, std::move(repair.copy));
+      return Install(repair);
     case kReopen:
       return listener_.OnRepairPostponed(key);
     case kFailDisk:
@@ -122,6 +131,14 @@ void RepairService::CarryOut(Repair& repair, const RepairAction& action) {
           "replica " + ToString(key) + " is readable again, and its checksums are correct");
       return Cancel(key);
   }
+}
+
+void RepairService::Install(Repair& repair) {
+  DECREE_CHECK(repair.copy && !hosts_.FindHost(repair.key));
+  if (env_.config().watch) env_.config().watch->RowsRepaired(repair.key);
+  std::shared_ptr<store::Staging> copy = std::move(repair.copy);
+  installing_.push_back({repair.key, copy});
+  listener_.OnTransferReceived(repair.disk, repair.key, std::move(copy));
 }
 
 RepairController::Local RepairService::Observe(const Repair& repair) {

@@ -23,7 +23,9 @@ class RepairService {
 
   // The replica may be open or not. Damage that keeps returning fails the disk instead.
   void OnDamage(store::Disk& disk, ReplicaKey key, const Error& error);
-  void OnOpening(ReplicaKey key);
+  // `received` may be null. False: it must not be installed. It is a repair's copy, and the replica
+  // has been opened since its log was read, which may have trimmed what the copy needs.
+  bool OnOpening(ReplicaKey key, const std::shared_ptr<store::Staging>& received);
   // Follows each OnOpening, also after a failure. `replaced`: it is open, with transferred rows.
   void OnOpened(ReplicaKey key, bool replaced);
   void Cancel(ReplicaKey key) { repairs_.erase(key); }
@@ -46,6 +48,14 @@ class RepairService {
     std::unique_ptr<store::Staging> copy;  // complete and verified
   };
 
+  // A copy on its way through the control plane. The record outlives a cancelled repair.
+  struct Installing {
+    ReplicaKey key;
+    std::weak_ptr<store::Staging> copy;
+    bool overtaken = false;
+  };
+
+  void Install(Repair& repair);
   void CarryOut(Repair& repair, const RepairController::Actions& actions);  // may destroy it
   void CarryOut(Repair& repair, const RepairAction& action);
   RepairController::Local Observe(const Repair& repair);
@@ -59,6 +69,7 @@ class RepairService {
   HostTable& hosts_;
   RepairListener& listener_;
   std::map<ReplicaKey, Repair> repairs_;
+  std::vector<Installing> installing_;
   std::multimap<ReplicaKey, Instant> recent_;  // repairs that have ended
 };
 

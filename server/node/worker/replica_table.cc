@@ -42,7 +42,7 @@ void ReplicaTable::Open(store::Disk& disk, ReplicaKey key, const consensus::Conf
                         std::shared_ptr<store::Staging> received,
                         std::function<void(Status)> done) {
   if (entries_.contains(key)) return done({});
-  repairs_.OnOpening(key);
+  if (!repairs_.OnOpening(key, received)) received.reset();
   // The disk would refuse while the former rows are open, and the received ones would be lost.
   const auto is_former = [key](const auto& closed) { return closed->host().key() == key; };
   if (std::ranges::any_of(still_read_, is_former)) {

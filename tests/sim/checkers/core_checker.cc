@@ -20,6 +20,8 @@ consensus::Invariants& CoreChecker::Of(ShardId shard) {
 
 void CoreChecker::RowsPutBack(ReplicaKey key) { Of(key.shard).RowsPutBack(key.replica); }
 
+void CoreChecker::RowsRepaired(ReplicaKey key) { Of(key.shard).RowsRepaired(key.replica); }
+
 void CoreChecker::Report(ShardId shard) {
   Shard& checked = shards_[GroupOf(shard)];
   const auto& violations = checked.invariants.violations();

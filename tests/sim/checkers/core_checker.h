@@ -31,6 +31,7 @@ class CoreChecker {
   void Applied(ReplicaKey key, const node::AppliedRun& run);
   void ReadAsked(ReplicaKey key, const consensus::Replica& replica, consensus::ReadId read);
   void RowsPutBack(ReplicaKey key);  // by a fault
+  void RowsRepaired(ReplicaKey key);
   void Buried(ReplicaKey key);
   void Destroyed(ReplicaKey key);
   // Within one life of a node.

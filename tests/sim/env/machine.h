@@ -61,7 +61,7 @@ class MachineWatch : public node::HostWatch {
   }
   void Buried(ReplicaKey key) override { checker_.Buried(key); }
   void Destroyed(ReplicaKey key) override { checker_.Destroyed(key); }
-  void RowsRepaired(ReplicaKey key) override { checker_.RowsPutBack(key); }
+  void RowsRepaired(ReplicaKey key) override { checker_.RowsRepaired(key); }
   void MapChanged(NodeId node, std::uint64_t version) override {
     checker_.MapChanged(node, std::exchange(map_version_, version), version);
   }

@@ -264,8 +264,10 @@ TEST_F(RepairScenarioTest, ReadinessAsksAroundACutLinkToo) {
   cluster_->network().CutBothWays({followers_[0]}, {followers_[1]});
   world_.RunFor(10 * kSeconds);
   const auto ready = std::make_shared<std::optional<Status>>();
-  cluster_->node(followers_[0]).core().CheckStrictReadiness(
-      node::ReadinessScope::kAllVoters, [ready](const Status& status) { *ready = status; });
+  cluster_->node(followers_[0])
+      .core()
+      .CheckStrictReadiness(node::ReadinessScope::kAllVoters,
+                            [ready](const Status& status) { *ready = status; });
   ASSERT_TRUE(world_.RunUntil([ready] { return ready->has_value(); }, 10 * kSeconds));
   EXPECT_TRUE(ready->value_or(Errc::kUnavailable));
 }
@@ -313,7 +315,7 @@ TEST_F(RepairScenarioTest, TheLogOfARestartedVoterStillLeadsOn) {
   cluster_->node(followers_[0]).Crash();
   PutAll(leader_, "new");
   ASSERT_TRUE(ReadAsBackup(*cluster_, leader_, ShardId{0}));  // it flushes
-  world_.RunFor(7 * kSeconds);
+  world_.RunFor(kSeconds);
   cluster_->node(followers_[1]).Crash();
   cluster_->node(leader_).Crash();
   cluster_->node(leader_).Boot();
