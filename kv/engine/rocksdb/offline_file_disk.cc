@@ -384,7 +384,7 @@ Status OfflineFileDisk::KeepDirectoryFiles() {
 }
 
 // After a failed sync, the page cache shows bytes that the disk may lack, and that no later sync
-// writes. So the files that are appended to are written anew. A manifest lists a table only after
+// writes. So the files that are appended to are rewritten. A manifest lists a table only after
 // that table's sync has succeeded.
 Status OfflineFileDisk::RewriteDatabases() {
   if (const Status prepared = PrepareRows(); !prepared) return prepared.error();

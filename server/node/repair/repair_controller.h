@@ -56,7 +56,7 @@ struct RepairAction {
   Kind kind;
   Duration pause = {};
   Source source = {};
-  Error error = {};
+  Error error;
 };
 
 class RepairController {
@@ -76,15 +76,15 @@ class RepairController {
     bool damaged = true;     // false: all its files have been read since, and are whole
     bool confirmed = false;  // they have been read, and are not
     Slot applied;
-    Slot trimmed;      // the disk's log holds every chosen slot above this one
-    Status room = {};  // for a second copy of its rows
+    Slot trimmed;  // the disk's log holds every chosen slot above this one
+    Status room;   // for a second copy of its rows
   };
   using Local = std::optional<OpenReplica>;
   struct Peer {
     consensus::Member member;
     bool voter = false;
-    bool relayed = false;                                 // the direct link to its node is down
-    std::optional<rebalance::ReplicaStatus> status = {};  // none: it did not answer
+    bool relayed = false;                            // the direct link to its node is down
+    std::optional<rebalance::ReplicaStatus> status;  // none: it did not answer
   };
   // By the shard map, because the replica's own list of members is among its rows.
   struct Members {
@@ -138,30 +138,30 @@ class RepairController {
   Actions TakeActions();
 
   const Error damage_;
+  Actions actions_;  // empty between events
   const bool retires_disk_;
   State state_ = State::kOpening;
-  Actions actions_;  // empty between events
   bool confirmed_;
   bool reopened_to_confirm_ = false;
 
   // Of the last poll.
   unsigned polls_ = 0;
-  std::vector<Candidate> candidates_;  // the best first
-  bool has_successor_ = false;         // an intact voter
-  bool is_spare_ = false;              // intact voters that keep up have a quorum without it
-  bool is_replaceable_ = false;        // the same, counting damaged voters that still work
+  bool has_successor_ = false;   // an intact voter
+  bool is_spare_ = false;        // intact voters that keep up have a quorum without it
+  bool is_replaceable_ = false;  // the same, counting damaged voters that still work
   bool reports_are_heard_ = true;
-  Slot applied_;  // by the old rows, as of the poll before
+  std::vector<Candidate> candidates_;  // the best first
+  Slot applied_;                       // by the old rows, as of the poll before
 
   Slot lowest_;               // no copy below it will do; it never falls
   bool log_read_ = false;     // since the replica closed, so that `lowest_` is exact
   bool outrun_ = false;       // the open replica's log has dropped what the last copy needed
   Candidate source_;          // of the last transfer
   std::optional<Slot> copy_;  // that waits for the log to be read
-  unsigned failed_transfers_ = 0;
   std::map<ReplicaId, unsigned> failures_by_source_;
-  Errc logged_failure_ = Errc::kOk;
   Instant failing_since_ = kNever;
+  unsigned failed_transfers_ = 0;
+  Errc logged_failure_ = Errc::kOk;
   Errc stuck_on_ = Errc::kOk;
 };
 

@@ -14,13 +14,13 @@
 namespace decree::node {
 
 struct TransferSource {
-  consensus::Member member;           // is asked first
-  ReplicaId avoid;                    // it must not refer to this replica
-  bool here = false;                  // it must not refer at all
-  bool chunks = false;                // an answer that held the files would not arrive in time
-  std::optional<ShardId> group = {};  // the member's shard; none: the reader's
-  std::uint64_t shard_bytes = 0;      // as far as is known
-  Slot at_least = {};                 // the rows must cover this slot
+  consensus::Member member;       // is asked first
+  ReplicaId avoid;                // it must not refer to this replica
+  bool here = false;              // it must not refer at all
+  bool chunks = false;            // an answer that held the files would not arrive in time
+  std::optional<ShardId> group;   // the member's shard; none: the reader's
+  std::uint64_t shard_bytes = 0;  // as far as is known
+  Slot at_least = {};             // the rows must cover this slot
 };
 
 class SourceSession {

@@ -140,6 +140,7 @@ TransferClient::TransferClient(HostEnv& env, store::Disk& disk, ReplicaKey key,
   driver_->Start();
 }
 
+// NOLINTNEXTLINE(bugprone-exception-escape): only a broken invariant throws
 TransferClient::~TransferClient() { driver_->Cancel(); }
 
 void TransferClient::SetPace(FetchPace pace) { driver_->SetPace(pace); }

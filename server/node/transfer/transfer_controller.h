@@ -49,7 +49,7 @@ class TransferController {
     ReplicaKey key;
     NodeId node;
     // The files of an earlier transfer, if its staging area still exists.
-    std::optional<std::vector<store::SnapshotFile>> earlier = {};
+    std::optional<std::vector<store::SnapshotFile>> earlier;
   };
 
   // `gate` outlives it.

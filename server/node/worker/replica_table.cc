@@ -63,11 +63,11 @@ void ReplicaTable::Load(const Opening& opening, std::shared_ptr<store::Staging> 
     loads_.at(opening.disk).Finish();
   });
   store::Disk* const disk = opening.disk;
+  const auto factory = Shard::FactoryOf(opening.key.shard, env_.config());
   // Skipped if the node is gone, and only its disks still end.
   Task load = scope_.Guard([executor = &env_.executor(), disk, key = opening.key,
-                            genesis = opening.genesis,
-                            factory = Shard::FactoryOf(opening.key.shard, env_.config()),
-                            loaded = std::move(loaded), received = std::move(received)]() mutable {
+                            genesis = opening.genesis, factory, loaded = std::move(loaded),
+                            received = std::move(received)]() mutable {
     auto rows = received ? TransferReceiver::Install(*disk, key, *received) : disk->OpenRows(key);
     const bool transferred = std::exchange(received, nullptr) != nullptr;
     auto stored =

@@ -11,6 +11,7 @@
 #include "server/node/common/node_rpc.h"
 #include "tests/sim/checkers/final_checks.h"
 #include "tests/sim/env/cluster.h"
+#include "tests/sim/workload/damage_readers.h"
 
 namespace decree::sim {
 namespace {
@@ -107,23 +108,16 @@ class DamagedMove {
     return error.starts_with("the digests differ") ? "" : "the move failed with: " + error;
   }
 
-  // The stage alone does not tell, because a repair would replace damaged rows a moment later.
-  bool TargetHasRows() {
-    const auto status = cluster_.Status(leader_, kDamagedShard);
-    return status && std::ranges::any_of(status->config.learners, [this](const auto& learner) {
-             return cluster_.node(target_).disk(0).HasRows({kDamagedShard, learner.id});
-           });
-  }
-
   std::string ExpectWholeCopy() {
     if (damage_ != MoveDamage::kBitInTransit) {
       world_.RunFor(1 * kSeconds);
       const std::string stage = Field("stage");
       if (stage != "snapshot") return "a move of a damaged snapshot reached the stage " + stage;
-      if (TargetHasRows()) return "the damaged files were installed";
       cluster_.network().on_send = nullptr;
     }
     if (const std::string stage = AwaitEnd(); stage != "done") return "the move stays at " + stage;
+    // The stages alone do not tell, because a repair replaces damaged rows a moment later.
+    if (CountRepairs(cluster_, target_) > 0) return "the damaged files were installed";
     CheckDigests(cluster_, 10 * kSeconds);
     return world_.failures().empty() ? "" : world_.failures().front();
   }

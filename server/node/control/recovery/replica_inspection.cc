@@ -31,7 +31,8 @@ std::optional<consensus::ChosenDecree> NextChosen(const consensus::Replica& repl
 Status ApplyLog(store::StateMachine& machine, const InspectedReplica& of,
                 consensus::Recovered log) {
   const ReplicaKey key = of.shell.key;
-  const Error incomplete(Errc::kCorruption, of.disk->RowsPath(key) + " is missing or incomplete");
+  Status incomplete =
+      Error(Errc::kCorruption, of.disk->RowsPath(key) + " is missing or incomplete");
   log.config = machine.facts().config;
   log.applied = machine.facts().applied;
   log.shard = key.shard;

@@ -18,16 +18,15 @@ namespace decree::node {
 
 struct SalvageOptions {
   bool accept_loss = false;
-  std::optional<std::set<ShardId>> only = {};  // none: all shards
+  std::optional<std::set<ShardId>> only;  // none: all shards
   WallMs now_ms = 0;
 };
 
 struct SalvageOutcome {
   bool has_peers = false;  // nothing was judged
   bool found_damage = false;
-  std::vector<ShardId> lost =
-      {};  // the shards that may lose data, in order; the placement group too
-  std::string report = {};
+  std::vector<ShardId> lost;  // that may lose data, in order; the placement group too
+  std::string report;
 };
 
 // `disks` are the node's directories.
