@@ -38,7 +38,11 @@ NodeCore::NodeCore(NodeConfig config, std::vector<Executor*> workers, Transport&
 }
 
 // Workers first: closing a replica answers pending requests, some of them the control plane's.
-NodeCore::~NodeCore() { impl_->workers.clear(); }
+// All close before any is destroyed, because a response may go to another worker.
+NodeCore::~NodeCore() {
+  for (const auto& worker : impl_->workers) worker->CloseAll();
+  impl_->workers.clear();
+}
 
 void NodeCore::Start(std::function<void(Status)> ready) {
   impl_->control_executor().Post(

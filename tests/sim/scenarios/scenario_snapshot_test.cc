@@ -171,6 +171,25 @@ TEST_F(SnapshotScenarioTest, NoPauseBeginsWhileAShardHasNoLeader) {
   EXPECT_EQ(FiguresOf(coordinator).pauses, 0U);
 }
 
+// The step runs on the first worker, and waits at a replica of the second.
+TEST_F(SnapshotScenarioTest, ANodeCanBeDestroyedWhileAStepWaitsOnAnotherWorker) {
+  Form(1, {.shards = 2, .workers = 2});
+  const node::ReadSnapshotStep step{
+      node::ReadSnapshotStep::Kind::kPinFollower,
+      1,
+      {{ShardId{1}, cluster_->ranges().DepthOf(ShardId{1}), Slot{999}}},
+      1000};
+  bool answered = false;
+  cluster_->node(1).core().OnRequest({}, MakeCall<Method::kReadSnapshotStep>({}, 2000, step),
+                                     [&answered](const RpcResponse&) { answered = true; });
+  world_.RunFor(100 * kMillis);
+  ASSERT_FALSE(answered);
+  cluster_->node(1).Crash();
+  cluster_->node(1).Boot();
+  ASSERT_TRUE(cluster_->WaitReady(10 * kSeconds));
+  EXPECT_EQ(TryTake().code, Errc::kOk);
+}
+
 TEST_F(SnapshotScenarioTest, APauseEndsByItselfWhenItsCoordinatorIsSilent) {
   using Kind = node::ReadSnapshotStep::Kind;
   Form(3);
