@@ -69,14 +69,14 @@ Result<ShardRange> ReadRange(const std::string& shard_directory, const store::Ro
   return *facts ? (*facts)->split.range : ShardRange{};
 }
 
-Status VisitRows(const store::RowView& rows, const ShardRange& range,
-                 const std::function<void(const BackupRecord&)>& visit) {
+Status VisitRows(const store::RowView& rows, const ShardRange& range, std::string_view start,
+                 const std::function<bool(const BackupRecord&)>& visit) {
   const auto facts = store::ReadFacts(rows);
   if (!facts) return facts.error();
   const std::int64_t clock_offset_ms = *facts ? (*facts)->clock_offset_ms : 0;
   const std::string first = store::DataKey("");
   const auto cursor = rows.NewCursor();
-  for (cursor->Seek(first); cursor->Valid(); cursor->Next()) {
+  for (cursor->Seek(store::DataKey(start)); cursor->Valid(); cursor->Next()) {
     PauseIfExiting();
     if (Interrupted()) return GivenUp();
     if (!cursor->key().starts_with(first)) break;
@@ -84,8 +84,9 @@ Status VisitRows(const store::RowView& rows, const ShardRange& range,
     if (foreign && !DECREE_BUG(BACKUP_READS_FOREIGN_ROWS)) continue;
     const Result<store::DataRow> row = store::ParseDataValue(cursor->value());
     if (!row) return row.error();
-    visit({cursor->key().substr(first.size()), row->value,
-           ToWallTime(row->expires_at_ms, clock_offset_ms)});
+    const BackupRecord record{cursor->key().substr(first.size()), row->value,
+                              ToWallTime(row->expires_at_ms, clock_offset_ms)};
+    if (!visit(record)) break;
   }
   return cursor->status();
 }
@@ -147,21 +148,22 @@ Result<RowsSummary> Summarize(const std::string& shard_directory) {
   RowsSummary summary;
   summary.slot = (*facts)->applied.value;
   summary.range = *range;
-  const Status read = VisitRows(**rows, *range, [&summary](const BackupRecord& record) {
+  const Status read = VisitRows(**rows, *range, {}, [&summary](const BackupRecord& record) {
     auto& totals = record.expires_at_ms == 0 ? summary.lasting : summary.expiring;
     totals.Add(record.key, record.value);
+    return true;
   });
   if (!read) return read.error();
   return summary;
 }
 
-Status VisitRecords(const std::string& shard_directory,
-                    const std::function<void(const BackupRecord&)>& visit) {
+Status VisitRecords(const std::string& shard_directory, std::string_view start,
+                    const std::function<bool(const BackupRecord&)>& visit) {
   const auto rows = OpenRows(shard_directory);
   if (!rows) return rows.error();
   const Result<ShardRange> range = ReadRange(shard_directory, **rows);
   if (!range) return range.error();
-  return VisitRows(**rows, *range, visit);
+  return VisitRows(**rows, *range, start, visit);
 }
 
 }  // namespace backup

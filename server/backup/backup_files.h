@@ -31,9 +31,9 @@ struct RowsSummary {
 };
 Result<RowsSummary> Summarize(const std::string& shard_directory);
 
-// Every record, in the order of keys.
-Status VisitRecords(const std::string& shard_directory,
-                    const std::function<void(const BackupRecord&)>& visit);
+// As Backup::ForEachFrom.
+Status VisitRecords(const std::string& shard_directory, std::string_view start,
+                    const std::function<bool(const BackupRecord&)>& visit);
 
 std::string ChecksumText(const std::string& checksum);  // 8 bytes to 16 hex digits
 

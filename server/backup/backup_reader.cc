@@ -121,13 +121,21 @@ Status Backup::Verify(std::uint32_t shard) const {
 
 Status Backup::ForEach(std::uint32_t shard,
                        const std::function<void(const BackupRecord&)>& visit) const {
+  return ForEachFrom(shard, {}, [&visit](const BackupRecord& record) {
+    visit(record);
+    return true;
+  });
+}
+
+Status Backup::ForEachFrom(std::uint32_t shard, std::string_view start,
+                           const std::function<bool(const BackupRecord&)>& visit) const {
   if (shard >= manifest_.shards.size()) return NoShard(shard);
   if (manifest_.gaps.missing.contains(shard)) return {};
   const std::string place = backup::ShardDirectory(directory_, shard);
   if (Status sized = CheckShardDirectory(place, manifest_.shards[shard].files); !sized) {
     return sized;
   }
-  return backup::VisitRecords(place, visit);
+  return backup::VisitRecords(place, start, visit);
 }
 
 }  // namespace decree

@@ -94,6 +94,9 @@ class Backup {
   // Only compares the files with their checksums, which finds damage in a fraction of the time.
   Status VerifyFiles(std::uint32_t shard) const;
   Status ForEach(std::uint32_t shard, const std::function<void(const BackupRecord&)>& visit) const;
+  // The records from the key `start` on, in key order, until `visit` returns false.
+  Status ForEachFrom(std::uint32_t shard, std::string_view start,
+                     const std::function<bool(const BackupRecord&)>& visit) const;
 
  private:
   Backup(std::string directory, BackupManifest manifest)
