@@ -1,72 +1,73 @@
-// Records that stay come first, and are compared whole: counted and digested on both sides. Those
-// with a time to live come last, and each is read back, because some may end meanwhile.
+// The nodes count and digest the restored records, and the result must be the manifest's. That
+// fails once a key has expired, so the records are then compared by a scan. A resumed restore uses
+// the same scan to find what is left to write.
 #include "client/bulk/restore.h"
 
-#include <condition_variable>
+#include <algorithm>
+#include <atomic>
 #include <mutex>
-#include <set>
+#include <optional>
+#include <vector>
 
 #include "client/bulk/backup_threads.h"
 #include "client/bulk/for_each.h"
 #include "client/bulk/importer.h"
 #include "client/bulk/progress.h"
+#include "client/bulk/restored_copies.h"
 #include "client/bulk/start_operation.h"
-#include "client/bulk/window.h"
 #include "client/src/call.h"
 #include "client/src/remote_backend.h"
 #include "decree/backup.h"
+#include "kv/base/check.h"
 #include "kv/routing/key_scan.h"
 #include "kv/routing/operation.h"
 
 namespace decree::bulk {
 namespace {
 
-constexpr std::size_t kReadsAtOnce = 256;
+constexpr std::size_t kSkipsAtOnce = 256;
 constexpr std::size_t kWritesAtOnce = 16'384;
 constexpr std::uint32_t kShardsAtOnce = 16;
 constexpr int kTimeoutsPerRecord = 4;  // for all its tries
-
-std::uint64_t VersionAt(std::uint64_t wall_ms) { return wall_ms * kVersionsPerMs; }
+// An expiry is written as a TTL, so it shifts by the delay of the write and the error of the clock.
+constexpr std::uint64_t kExpiryToleranceMs = 2000;
 
 Error AnotherWriter() {
   return {Errc::kPreconditionFailed,
           "cannot restore: another restore is running, or a client has written to the cluster"};
 }
 
-// Restores that start together all find the cluster empty. Only the one that creates the backup's
-// first key goes on, because a slower one would overwrite what the application writes after the
-// restore. So a shard may claim only if all before it have ended without a record.
-class FirstKeyClaim {
- public:
-  enum class State : std::uint8_t { kOpen, kWon, kLost };
+Error DiffersFromBackup(const std::string& how) {
+  return {Errc::kConflict, "the restored data differs from the backup: " + how +
+                               "; another client may have written to the cluster"};
+}
 
-  explicit FirstKeyClaim(bool won) : state_(won ? State::kWon : State::kOpen) {}
+std::string CountAndDigest(const RecordTotals& totals) {
+  return std::to_string(totals.records) + " records with digest " + totals.Digest();
+}
 
-  State state() const { return state_; }
-  // kOpen: it is this shard's turn.
-  State Await(std::uint32_t shard) {
-    if (state_ != State::kOpen) return state_;
-    std::unique_lock lock(mutex_);
-    changed_.wait(lock, [&] { return state_ != State::kOpen || turn_ == shard; });
-    return state_;
-  }
-  void Decide(bool won) {
-    const std::lock_guard lock(mutex_);
-    if (state_ == State::kOpen) state_ = won ? State::kWon : State::kLost;
-    changed_.notify_all();
-  }
-  void OnShardEnded(std::uint32_t shard) {
-    const std::lock_guard lock(mutex_);
-    for (ended_.insert(shard); ended_.erase(turn_) > 0;) ++turn_;
-    changed_.notify_all();
-  }
+bool HasItsExpiry(const RestoredCopy& copy, const BackupRecord& record) {
+  if (!copy.expires_at_ms) return false;
+  const auto [early, late] = std::minmax(*copy.expires_at_ms, record.expires_at_ms);
+  return early == 0 ? late == 0 : late - early <= kExpiryToleranceMs;
+}
 
- private:
-  std::mutex mutex_;
-  std::condition_variable changed_;
-  std::atomic<State> state_;
-  std::uint32_t turn_ = 0;
-  std::set<std::uint32_t> ended_;  // above turn_
+// What is left to do for one shard of the backup. One thread uses it at a time.
+struct SourceState {
+  std::optional<std::string> start = "";  // the first key to write; none: all are restored
+  // For the records from there on. Those beyond the end are not in the cluster.
+  std::vector<bool> stored;
+  std::vector<bool> restored;  // it is stored, and with its expiry
+
+  std::uint64_t found = 0;                     // records that an earlier run has restored
+  RecordTotals expired;                        // before they could be written
+  std::uint64_t first_expiry_ms = UINT64_MAX;  // of the records that are or were in the cluster
+
+  void NoteInCluster(const BackupRecord& record) {
+    if (record.expires_at_ms != 0) {
+      first_expiry_ms = std::min(first_expiry_ms, record.expires_at_ms);
+    }
+  }
 };
 
 class RestoreRun {
@@ -78,48 +79,46 @@ class RestoreRun {
         shards_(shards),
         timeout_(request.timeout),
         time_(ClusterTime::Ask(db, timeout_)),
-        claimed_(request.resume) {
+        claimed_(request.resume),
+        sources_(backup.manifest().shards.size()) {
     for (const BackupShard& shard : backup.manifest().shards) {
       lasting_.Add(shard.lasting);
-      expiring_.Add(shard.expiring);
+      all_.Add(shard.expiring);
     }
+    all_.Add(lasting_);
   }
 
   // Before anything is written: a damaged backup fills no half of a cluster.
   Status Verify();
-  // Before a restore goes on: it would set back whatever somebody else has written.
-  Status ExpectOnlyItsRecords();
+  // Before a restore goes on. Fails if it would set back what somebody else has written.
+  Status FindWhatIsLeft();
   Status SkipVersions();
-  // Those of a restore that was broken off would be taken for records that stay.
-  Status RemoveExpiring();
-  Status WriteLasting() { return Write("restore", false); }
-  Status CompareLasting();
-  Status WriteExpiring() {
-    return expiring_.records == 0 ? Status() : Write("restore (TTL)", true);
+  Status ClaimFirstKey();
+  Status Write();
+  Status Compare() const;
+  RestoreReport Report() const {
+    const std::uint64_t expired = Expired().records;
+    return {all_.records - expired, expired, lasting_.Digest(), shards_};
   }
-  Status CompareExpiring();
-  RestoreReport Report() const { return {written_, expired_, lasting_.Digest(), shards_}; }
 
  private:
-  using Visit = std::function<void(const BackupRecord&)>;
-  std::uint32_t sources() const {
-    return static_cast<std::uint32_t>(backup_.manifest().shards.size());
+  std::uint32_t sources() const { return static_cast<std::uint32_t>(sources_.size()); }
+  bool HasExpired(const BackupRecord& record) const {
+    return record.expires_at_ms != 0 && record.expires_at_ms <= time_.NowMs();
   }
+  bool MayHaveExpired(std::uint64_t expires_at_ms) const {  // its copy in the cluster
+    return expires_at_ms != 0 && expires_at_ms <= time_.NowMs() + kExpiryToleranceMs;
+  }
+  RecordTotals Expired() const;
   void Show(const PhaseProgress& progress) const;
   // Counts the finished shards as the phase's progress.
   Status ForShards(const char* phase, std::uint32_t shards,
                    const std::function<Status(std::uint32_t shard)>& job) const;
-  Status VisitShard(std::uint32_t shard, bool expiring, const Visit& visit) const;
-  Status Visited(bool expiring, const Visit& visit) const;  // on several threads
   Status PutFirst(const Record& first);
-  Status Write(const char* name, bool expiring);
-  Status WriteShard(std::uint32_t shard, bool expiring, FirstKeyClaim& claim,
-                    const std::function<void(std::uint64_t)>& on_read);
+  Status WriteShard(std::uint32_t shard, const std::function<void(std::uint64_t)>& on_read);
   Result<RecordTotals> ReadShard(std::uint32_t shard) const;
   Result<RecordTotals> ReadCluster() const;
-  // Asks the cluster for these records; `judge` is called on any thread.
-  using Judge = std::function<void(const BackupRecord&, const Result<Value>&)>;
-  Status LookUp(bool expiring, const Judge& judge) const;
+  Status CompareRecords() const;
 
   Client& db_;
   const ProgressSink& progress_;
@@ -127,14 +126,25 @@ class RestoreRun {
   const std::uint32_t shards_;  // of the cluster
   const std::chrono::milliseconds timeout_;
   const ClusterTime time_;
-  bool claimed_;  // no other restore of this backup can begin to write
+  bool claimed_;           // no other restore of this backup can begin to write
+  std::string first_key_;  // which this run has written to claim the cluster; empty: none
+  std::vector<SourceState> sources_;
   RecordTotals lasting_;
-  RecordTotals expiring_;
-  std::atomic<std::uint64_t> written_{0};
-  std::atomic<std::uint64_t> expired_{0};
+  RecordTotals all_;
   std::atomic<bool> failed_{false};  // a shard could not be written, so the others stop
   mutable std::mutex progress_mutex_;
 };
+
+Record CopyOf(const BackupRecord& record) {
+  return {std::string(record.key), std::string(record.value),
+          static_cast<std::int64_t>(record.expires_at_ms)};
+}
+
+RecordTotals RestoreRun::Expired() const {
+  RecordTotals expired;
+  for (const SourceState& source : sources_) expired.Add(source.expired);
+  return expired;
+}
 
 void RestoreRun::Show(const PhaseProgress& progress) const {
   const std::lock_guard lock(progress_mutex_);
@@ -161,54 +171,26 @@ Status RestoreRun::Verify() {
   return {};
 }
 
-Status RestoreRun::VisitShard(std::uint32_t shard, bool expiring, const Visit& visit) const {
-  if (expiring && backup_.manifest().shards[shard].expiring.records == 0) return {};
-  const Status read = backup_.ForEach(shard, [&](const BackupRecord& record) {
-    const bool wanted = (record.expires_at_ms != 0) == expiring;
-    if (wanted && !Interrupted()) visit(record);
-  });
-  return read && Interrupted() ? GivenUp() : read;
-}
-
-Status RestoreRun::Visited(bool expiring, const Visit& visit) const {
-  return ForEachShard(sources(), kShardsAtOnce,
-                      [&](std::uint32_t shard) { return VisitShard(shard, expiring, visit); });
-}
-
-Status RestoreRun::LookUp(bool expiring, const Judge& judge) const {
-  Window window(kReadsAtOnce);
-  ReadOptions options;
-  options.timeout = timeout_;
-  std::atomic<Errc> failure{Errc::kOk};
-  Status read = Visited(expiring, [&](const BackupRecord& record) {
-    if (failure != Errc::kOk) return;
-    window.Acquire();
-    const auto answered = [&, key = std::string(record.key), value = std::string(record.value),
-                           end = record.expires_at_ms](const Result<Value>& got) {
-      if (!got && got.error() != Errc::kNotFound) failure = got.error().code();
-      judge({key, value, end}, got);
-      window.Release();
-    };
-    db_.AsyncGet(record.key, options, answered);
-  });
-  window.Drain();
-  if (failure != Errc::kOk) return Error(failure, "a record could not be read from the cluster");
-  return read;
-}
-
-Status RestoreRun::ExpectOnlyItsRecords() {
-  std::atomic<std::uint64_t> restored{0}, changed{0};
-  const auto judge = [&](const BackupRecord& record, const Result<Value>& got) {
-    if (!got) return;
-    const bool later = got->version.value > VersionAt(backup_.manifest().begun_ms);
-    ++(later && got->value == record.value ? restored : changed);
+Status RestoreRun::FindWhatIsLeft() {
+  for (SourceState& source : sources_) source.start.reset();
+  const auto visit = [&](std::uint32_t shard, const BackupRecord& record,
+                         const RestoredCopy* copy) {
+    SourceState& source = sources_[shard];
+    const bool restored = copy != nullptr && HasItsExpiry(*copy, record);
+    if (restored) {
+      ++source.found;
+      source.NoteInCluster(record);
+    } else if (!source.start) {
+      source.start = record.key;
+    }
+    if (!source.start) return;
+    source.stored.push_back(copy != nullptr);
+    source.restored.push_back(restored);
   };
-  for (const bool expiring : {false, true}) {
-    if (Status read = LookUp(expiring, judge); !read) return read;
-  }
-  const auto found = ReadCluster();
-  if (!found) return found.error();
-  if (changed == 0 && found->records <= restored) return {};
+  const Result<bool> ours = HoldsOnlyCopies(
+      db_, backup_, {shards_, timeout_, progress_, visit, /*may_skip_the_rest=*/true});
+  if (!ours) return ours.error();
+  if (*ours) return {};
   return Error(Errc::kPreconditionFailed,
                "cannot resume: the cluster holds records that were not restored from this backup; "
                "nothing was changed");
@@ -238,28 +220,27 @@ Status RestoreRun::SkipVersions() {
         done(failed ? Status(Error(result.code, result.detail)) : Status());
       });
     };
-    if (Status skipped = ForEach(round.size(), kReadsAtOnce, start); !skipped) return skipped;
+    if (Status skipped = ForEach(round.size(), kSkipsAtOnce, start); !skipped) return skipped;
   }
   return {};
 }
 
-Status RestoreRun::RemoveExpiring() {
-  Window window(kReadsAtOnce);
-  std::atomic<Errc> failure{Errc::kOk};
-  WriteOptions options;
-  options.timeout = timeout_;
-  Status read = Visited(true, [&](const BackupRecord& record) {
-    if (failure != Errc::kOk) return;
-    window.Acquire();
-    db_.AsyncDel(record.key, options, [&](const Result<bool>& done) {
-      if (!done) failure = done.error().code();
-      window.Release();
+// Restores that start together all find the cluster empty. Only the one that creates the backup's
+// first key goes on, because a slower one would overwrite what the application writes after the
+// restore. It is a key without a TTL if there is one, so that all restores choose the same.
+Status RestoreRun::ClaimFirstKey() {
+  const bool has_lasting = lasting_.records > 0;
+  for (std::uint32_t shard = 0; shard < sources(); ++shard) {
+    if (has_lasting && backup_.manifest().shards[shard].lasting.records == 0) continue;
+    std::optional<Record> first;
+    Status read = backup_.ForEachFrom(shard, {}, [&](const BackupRecord& record) {
+      if (has_lasting ? record.expires_at_ms != 0 : HasExpired(record)) return true;
+      sources_[shard].NoteInCluster(record);
+      first = CopyOf(record);
+      return false;
     });
-  });
-  window.Drain();
-  if (!read) return read;
-  if (failure != Errc::kOk) {
-    return Error(failure, "cannot delete a record left by the interrupted restore");
+    if (!read) return read;
+    if (first) return PutFirst(*first);
   }
   return {};
 }
@@ -270,66 +251,62 @@ Status RestoreRun::PutFirst(const Record& first) {
   if (first.expires_at_ms != 0) options.ttl = std::max(RemainingTtl(first, time_), milliseconds(1));
   const auto put = db_.PutIfAbsent(first.key, first.value, options);
   if (!put) return put.error() == Errc::kPreconditionFailed ? AnotherWriter() : put.error();
-  ++written_;
+  claimed_ = true;
+  first_key_ = first.key;
   return {};
 }
 
-Status RestoreRun::Write(const char* name, bool expiring) {
-  const std::uint64_t total = (expiring ? expiring_ : lasting_).records;
-  Show({name, 0, total, false, 0});
-  const std::uint64_t written_before = written_;
+Status RestoreRun::Write() {
+  std::uint64_t found = 0;
+  for (const SourceState& source : sources_) found += source.found;
+  const std::uint64_t total = all_.records - std::min(found, all_.records);
+  Show({"restore", 0, total, false, 0});
   std::uint64_t read = 0;
   const auto on_read = [&](std::uint64_t records) {
     const std::lock_guard lock(progress_mutex_);
     read += records;
-    progress_({name, read, total, false, read});
+    progress_({"restore", read, total, false, read});
   };
-  FirstKeyClaim claim(claimed_);
   Status written = ForEachShard(sources(), kShardsAtOnce, [&](std::uint32_t shard) {
-    Status status = WriteShard(shard, expiring, claim, on_read);
-    if (!status) {
-      failed_ = true;
-      claim.Decide(false);
-    }
-    claim.OnShardEnded(shard);
+    Status status = WriteShard(shard, on_read);
+    if (!status) failed_ = true;
     return status;
   });
   if (!written) return written;
-  claimed_ = claim.state() == FirstKeyClaim::State::kWon;
-  Show({name, total, total, true, written_ - written_before});
+  Show({"restore", total, total, true, total - std::min(total, Expired().records)});
   return {};
 }
 
 // The shard that fails first reports why, and the others just stop.
-Status RestoreRun::WriteShard(std::uint32_t shard, bool expiring, FirstKeyClaim& claim,
+Status RestoreRun::WriteShard(std::uint32_t shard,
                               const std::function<void(std::uint64_t)>& on_read) {
   constexpr std::uint64_t kRecordsPerProgress = 64;
+  SourceState& source = sources_[shard];
+  if (!source.start) return {};
   const std::size_t writers = std::min(sources(), kShardsAtOnce);
   Importer importer(db_, shards_, kWritesAtOnce / writers, kTimeoutsPerRecord * timeout_);
   importer.ShareMemoryWith(writers);
+  std::uint64_t visited = 0;
   std::uint64_t read = 0;
-  Status first;
-  Status visited = VisitShard(shard, expiring, [&](const BackupRecord& record) {
+  Status visit = backup_.ForEachFrom(shard, *source.start, [&](const BackupRecord& record) {
     if (importer.failed() > 0) failed_ = true;
-    if (failed_ || !first) return;
+    if (failed_) return false;
+    const std::uint64_t index = visited++;
+    const bool stored = index < source.stored.size() && source.stored[index];
+    if (stored && source.restored[index]) return true;
     if (++read % kRecordsPerProgress == 0) on_read(kRecordsPerProgress);
-    if (expiring && record.expires_at_ms <= time_.NowMs()) {
-      ++expired_;
-      return;
+    if (record.key == first_key_) return true;
+    // Without a claim, all had expired, although the clock may have been set back since.
+    if (HasExpired(record) || !claimed_) {
+      source.expired.Add(record.key, record.value);
+      if (!stored) return true;  // a copy would outlive its expiry, so it gets the shortest TTL
     }
-    const auto expiry = static_cast<std::int64_t>(record.expires_at_ms);
-    Record copy{std::string(record.key), std::string(record.value), expiry};
-    const FirstKeyClaim::State state = claim.Await(shard);
-    if (state == FirstKeyClaim::State::kWon) return importer.Put(read, std::move(copy), time_);
-    if (state == FirstKeyClaim::State::kLost) return;
-    first = PutFirst(copy);
-    claim.Decide(first.has_value());
+    source.NoteInCluster(record);
+    importer.Put(read, CopyOf(record), time_);
+    return true;
   });
   importer.Drain();
-  if (!visited) return visited;
-  if (!first) return first;
-  written_ += importer.written();
-  return importer.first_failure();
+  return visit ? importer.first_failure() : visit;
 }
 
 // The nodes count and digest the records, so that none crosses the network again.
@@ -359,39 +336,52 @@ Result<RecordTotals> RestoreRun::ReadCluster() const {
   return found;
 }
 
-Status RestoreRun::CompareLasting() {
-  const auto found = ReadCluster();
+Status RestoreRun::Compare() const {
+  std::uint64_t first_expiry_ms = UINT64_MAX;
+  for (const SourceState& source : sources_) {
+    first_expiry_ms = std::min(first_expiry_ms, source.first_expiry_ms);
+  }
+  if (MayHaveExpired(first_expiry_ms)) return CompareRecords();
+  auto found = ReadCluster();
   if (!found) return found.error();
-  if (*found == lasting_) return {};
+  const RecordTotals expired = Expired();
+  found->Add(expired);
+  if (*found == all_) return {};
+  if (MayHaveExpired(first_expiry_ms)) return CompareRecords();
   if (!claimed_) return AnotherWriter();
-  return Error(Errc::kConflict,
-               "the restored data differs from the backup: the cluster has " +
-                   std::to_string(found->records) + " records with digest " + found->Digest() +
-                   ", the backup has " + std::to_string(lasting_.records) + " with digest " +
-                   lasting_.Digest() + "; another client may have written to the cluster");
+  return DiffersFromBackup(std::string("the cluster ") +
+                           (expired.records > 0 ? "and the expired keys have " : "has ") +
+                           CountAndDigest(*found) + ", the backup has " + CountAndDigest(all_));
 }
 
-Status RestoreRun::CompareExpiring() {
-  std::atomic<std::uint64_t> wrong{0};
-  Status read = LookUp(true, [&](const BackupRecord& record, const Result<Value>& got) {
-    wrong += got ? got->value != record.value : time_.NowMs() < record.expires_at_ms;
-  });
-  if (!read) return read;
-  if (wrong == 0) return {};
-  return Error(Errc::kConflict,
-               std::to_string(wrong) + " restored records with a TTL differ from the backup");
+Status RestoreRun::CompareRecords() const {
+  DECREE_CHECK(claimed_);
+  std::vector<RecordTotals> by_source(sources());
+  std::atomic<std::uint64_t> missing{0};
+  const auto visit = [&](std::uint32_t shard, const BackupRecord& record,
+                         const RestoredCopy* copy) {
+    if (copy == nullptr && !MayHaveExpired(record.expires_at_ms)) ++missing;
+    if (copy != nullptr && record.expires_at_ms == 0) {
+      by_source[shard].Add(RecordTotals{1, copy->sum.high, copy->sum.low});
+    }
+  };
+  const Result<bool> ours = HoldsOnlyCopies(db_, backup_, {shards_, timeout_, progress_, visit});
+  if (!ours) return ours.error();
+  if (!*ours) return DiffersFromBackup("the cluster holds other records");
+  if (missing > 0) return DiffersFromBackup(std::to_string(missing) + " records are missing");
+  RecordTotals lasting;
+  for (const RecordTotals& totals : by_source) lasting.Add(totals);
+  if (lasting == lasting_) return {};
+  return DiffersFromBackup("without a TTL, the cluster has " + CountAndDigest(lasting) +
+                           ", the backup has " + CountAndDigest(lasting_));
 }
 
 Status RunAll(RestoreRun& run, bool resume) {
-  if (resume) {
-    if (Status ours = run.ExpectOnlyItsRecords(); !ours) return ours;
-    if (Status removed = run.RemoveExpiring(); !removed) return removed;
-  }
+  if (Status ours = resume ? run.FindWhatIsLeft() : Status(); !ours) return ours;
   if (Status skipped = run.SkipVersions(); !skipped) return skipped;
-  if (Status written = run.WriteLasting(); !written) return written;
-  if (Status equal = run.CompareLasting(); !equal) return equal;
-  if (Status written = run.WriteExpiring(); !written) return written;
-  return run.CompareExpiring();
+  if (Status claimed = resume ? Status() : run.ClaimFirstKey(); !claimed) return claimed;
+  if (Status written = run.Write(); !written) return written;
+  return run.Compare();
 }
 
 }  // namespace
