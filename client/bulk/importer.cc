@@ -21,6 +21,9 @@ constexpr std::size_t kImportBatchBytes = std::size_t{128} << 10;  // the last r
 static_assert(kImportBatchRecords <= kMaxBatchOps);
 static_assert(kImportBatchBytes + kImportBatchRecords * kBatchOpOverhead <= kMaxValueBytes,
               "a batch that ends with the largest record fits into a command");
+// An existing key fails its whole batch, which has then gone through the log for nothing. So keys
+// are read first, until that has found none in so many batches.
+constexpr std::int64_t kLookupsAfterExistingKey = 32;
 
 // Computed for each try, so that waiting does not delay the expiry. A record that has expired
 // meanwhile gets the shortest TTL.
@@ -44,6 +47,11 @@ bool NotTheRecords(const Error& error) {
 
 }  // namespace
 
+void Importer::KeepExistingKeys() {
+  if_absent_ = true;
+  lookups_left_ = kLookupsAfterExistingKey;
+}
+
 void Importer::Put(std::uint64_t line, Record record, ClusterTime time) {
   const std::uint32_t id = LikelyShardOf(record.key, db_, roots_).value;
   const std::size_t bytes = record.key.size() + record.value.size();
@@ -62,13 +70,46 @@ void Importer::Put(std::uint64_t line, Record record, ClusterTime time) {
   if (!full && shards_[id].writes > 0) return;
   const BatchPtr batch = TakeNext(id);
   lock.unlock();
-  Send(batch, kTries - 1);
+  Start(batch);
 }
 
 Importer::BatchPtr Importer::TakeNext(std::uint32_t shard) {
   ++shards_[shard].writes;
   shards_[shard].next.shard = shard;
-  return std::make_shared<const Batch>(std::exchange(shards_[shard].next, {}));
+  return std::make_shared<Batch>(std::exchange(shards_[shard].next, {}));
+}
+
+// The write of a single record tells as much as a lookup.
+void Importer::Start(const BatchPtr& batch) {
+  if (batch->lines.size() > 1 && lookups_left_ > 0) return LookUp(batch);
+  Send(batch, kTries - 1);
+}
+
+// It only saves work, because the write keeps its conditions. So its failure is no error. It fails
+// at format level 1, and if the existing values are large.
+void Importer::LookUp(const BatchPtr& batch) {
+  DECREE_CHECK(if_absent_ && !batch->looked_up);
+  batch->looked_up = true;
+  WriteBatch gets;
+  for (const Line& line : batch->lines) gets.Get(line.record.key);
+  db_.AsyncExecute(std::move(gets), BatchOptions{timeout_ / kTries},
+                   [this, batch](const Result<std::vector<OpResult>>& found) {
+                     --lookups_left_;
+                     found ? SendAbsent(batch, *found) : Send(batch, kTries - 1);
+                   });
+}
+
+void Importer::SendAbsent(const BatchPtr& batch, const std::vector<OpResult>& found) {
+  DECREE_CHECK(found.size() == batch->lines.size());
+  const auto exists = [](const OpResult& key) { return key.value.has_value(); };
+  if (std::ranges::none_of(found, exists)) return Send(batch, kTries - 1);
+  lookups_left_ = kLookupsAfterExistingKey;
+  const Error skipped(Errc::kPreconditionFailed);
+  if (std::ranges::all_of(found, exists)) return End(*batch, skipped);
+  const auto pieces = Divide(*batch, 2, [&](std::size_t i) { return exists(found[i]) ? 0U : 1U; });
+  End(*pieces[0], skipped);
+  pieces[1]->looked_up = true;
+  Send(pieces[1], kTries - 1);
 }
 
 // A single record is a put, whose error does not speak of a batch. But a put with a condition would
@@ -103,34 +144,45 @@ void Importer::OnResult(const BatchPtr& batch, int tries_left, const Status& res
   } else if (batch->lines.size() > 1) {
     constexpr std::size_t kPieces = 8;  // if few keys exist, most records stay in batches
     const bool exists = result.error() == Errc::kPreconditionFailed;
-    return SendInPieces(*batch, exists ? (batch->lines.size() + kPieces - 1) / kPieces : 1);
+    if (exists) lookups_left_ = kLookupsAfterExistingKey;
+    if (exists && !batch->looked_up) return LookUp(batch);
+    return StartInPieces(*batch, exists ? (batch->lines.size() + kPieces - 1) / kPieces : 1);
   }
   End(*batch, result);
 }
 
 // One bad record fails its whole batch. Alone, the others are written and it gets its own error.
-void Importer::SendInPieces(const Batch& batch, std::size_t lines_per_piece) {
-  std::vector<Batch> pieces;
-  for (const Line& line : batch.lines) {
-    if (pieces.empty() || pieces.back().lines.size() == lines_per_piece)
-      pieces.push_back({batch.shard, {}, 0});
-    pieces.back().lines.push_back(line);
-    pieces.back().bytes += line.record.key.size() + line.record.value.size();
+void Importer::StartInPieces(Batch& batch, std::size_t lines_per_piece) {
+  const std::size_t count = (batch.lines.size() + lines_per_piece - 1) / lines_per_piece;
+  const auto piece_of = [lines_per_piece](std::size_t i) { return i / lines_per_piece; };
+  for (const BatchPtr& piece : Divide(batch, count, piece_of)) Start(piece);
+}
+
+std::vector<Importer::BatchPtr> Importer::Divide(
+    Batch& batch, std::size_t count, const std::function<std::size_t(std::size_t)>& piece_of) {
+  const std::uint64_t first_line = batch.lines.front().number;
+  std::vector<BatchPtr> pieces(count);
+  for (BatchPtr& piece : pieces) piece = std::make_shared<Batch>(Batch{.shard = batch.shard});
+  for (std::size_t i = 0; i < batch.lines.size(); ++i) {
+    Batch& piece = *pieces.at(piece_of(i));
+    piece.bytes += batch.lines[i].record.key.size() + batch.lines[i].record.value.size();
+    piece.lines.push_back(std::move(batch.lines[i]));
   }
-  {
-    const std::lock_guard lock(mutex_);
-    shards_[batch.shard].writes += pieces.size() - 1;
-    for (std::size_t i = 1; i < pieces.size(); ++i) open_.insert(pieces[i].lines.front().number);
+  const std::lock_guard lock(mutex_);
+  shards_[batch.shard].writes += count - 1;
+  open_.erase(open_.find(first_line));
+  for (const BatchPtr& piece : pieces) {
+    DECREE_CHECK(!piece->lines.empty());
+    open_.insert(piece->lines.front().number);
   }
-  for (Batch& piece : pieces) Send(std::make_shared<const Batch>(std::move(piece)), kTries - 1);
+  return pieces;
 }
 
 void Importer::End(const Batch& batch, const Status& result) {
   if (result) {
     written_ += batch.lines.size();
   } else if (if_absent_ && result.error() == Errc::kPreconditionFailed) {
-    DECREE_CHECK(batch.lines.size() == 1);
-    ++skipped_;
+    skipped_ += batch.lines.size();
   } else {
     for (const Line& line : batch.lines) Reject(line.number, result.error());
   }
@@ -143,7 +195,7 @@ void Importer::End(const Batch& batch, const Status& result) {
   if (--shard.writes > 0 || shard.next.lines.empty()) return;
   const BatchPtr next = TakeNext(batch.shard);
   lock.unlock();
-  Send(next, kTries - 1);
+  Start(next);
 }
 
 void Importer::Drain() {

@@ -6,6 +6,7 @@
 #include <atomic>
 #include <condition_variable>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -34,7 +35,7 @@ class Importer {
   ~Importer() { Drain(); }
 
   // Call these before the first record.
-  void KeepExistingKeys() { if_absent_ = true; }
+  void KeepExistingKeys();
   void ShareMemoryWith(std::size_t importers) { max_bytes_ /= importers; }  // this one included
 
   // Waits while too many are under way, or one of its key: the last line of a key stays. Lines
@@ -67,17 +68,24 @@ class Importer {
     std::uint32_t shard = 0;
     std::vector<Line> lines;
     std::size_t bytes = 0;
+    bool looked_up = false;  // whether its keys exist
   };
-  using BatchPtr = std::shared_ptr<const Batch>;
+  using BatchPtr = std::shared_ptr<Batch>;
   struct Shard {
     Batch next;
     std::size_t writes = 0;  // under way; not 0 while `next` has lines
   };
 
   BatchPtr TakeNext(std::uint32_t shard);  // with the mutex held
+  void Start(const BatchPtr& batch);
+  void LookUp(const BatchPtr& batch);
+  void SendAbsent(const BatchPtr& batch, const std::vector<OpResult>& found);
   void Send(const BatchPtr& batch, int tries_left);
   void OnResult(const BatchPtr& batch, int tries_left, const Status& result);
-  void SendInPieces(const Batch& batch, std::size_t lines_per_piece);
+  void StartInPieces(Batch& batch, std::size_t lines_per_piece);
+  // Replaces the batch by pieces, to which `piece_of` assigns each index. None may stay empty.
+  std::vector<BatchPtr> Divide(Batch& batch, std::size_t count,
+                               const std::function<std::size_t(std::size_t)>& piece_of);
   void End(const Batch& batch, const Status& result);
 
   Client& db_;
@@ -87,6 +95,7 @@ class Importer {
   const std::uint32_t roots_;
   std::atomic<std::uint64_t> written_{0};
   bool if_absent_ = false;
+  std::atomic<std::int64_t> lookups_left_{0};  // batches whose keys are read before the write
   std::size_t max_bytes_ = std::size_t{32} << 20;  // under way
   std::atomic<std::uint64_t> skipped_{0};
   std::atomic<std::uint64_t> failed_{0};

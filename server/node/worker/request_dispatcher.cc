@@ -177,6 +177,7 @@ void RequestDispatcher::HandleWrite(RpcRequest&& request, WriteReply&& reply) {
   if (!Passes(check, reply.callback)) return;
   const bool crosses_shards = view.kind == CommandKind::kCrossShardBatch;
   const Duration timeout = TimeoutOf(request);
+  if (IsBulk(view)) ReportOtherClients(reply.callback);
   if (NeedsNoLog(view)) {
     const std::shared_ptr<KvShard> shard = replicas_.FindKv(request.shard);
     if (!shard) return reply.Send(replica->context().Refusal());
@@ -185,7 +186,6 @@ void RequestDispatcher::HandleWrite(RpcRequest&& request, WriteReply&& reply) {
   }
   reply.timeout = timeout;
   reply.depth = *request.depth;
-  if (IsBulk(view)) ReportOtherClients(reply.callback);
   PendingWrite write{*std::move(command), std::move(reply)};
   if (crosses_shards)
     return services_.coordinators.Start(replica->host(), timeout, std::move(write));
