@@ -68,7 +68,8 @@ void WarnOfDamage(Context& context, const bulk::DamagedShards& damaged) {
   }
 }
 
-int Report(Context& context, const BackupOptions& options, const bulk::BackupReport& run) {
+int Report(Context& context, const BackupArgs& args, const bulk::BackupReport& run) {
+  const BackupOptions& options = args.options;
   const BackupManifest& manifest = run.manifest;
   const std::string& base = run.base;
   const std::uint64_t read = run.bytes_read;
@@ -97,6 +98,12 @@ int Report(Context& context, const BackupOptions& options, const bulk::BackupRep
   } else if (run.instant_missed) {
     context.err << "decree: warning: three attempts to cut all shards at one instant failed; this "
                    "backup holds each transaction whole, but its shards are of different moments\n";
+  } else if (!run.one_instant) {
+    context.err << "note: this backup holds each transaction whole, but no single instant; one "
+                   "instant needs "
+                << (args.partial ? "a backup without --partial\n"
+                                 : "format level 6: upgrade all nodes, then run `decree upgrade "
+                                   "finalize`\n");
   }
   Table table{{"backup", options.directory}, {}};
   table.rows = {{"shards", std::to_string(manifest.shards.size())},
@@ -144,7 +151,7 @@ int MakeBackup(Context& context, CLI::App& command, const BackupArgs& args) {
                                   ShowPhases(context.err, context.err_is_terminal), save_options},
                                  calls, *db);
   if (done) RemoveJobState(state_path);
-  if (done) return Report(context, options, *done);
+  if (done) return Report(context, args, *done);
   const Error& error = done.error();
   return context.FailWith(ExitOf(error.code()), error.ToString(), NextStep(error, job));
 }
@@ -201,7 +208,8 @@ void AddBackupCommand(CLI::App& app, Context& context) {
   auto* backup = app.add_subcommand(
       "backup",
       "Back up a running cluster to a directory, or verify a backup.\n"
-      "The backup holds each transaction whole or not at all. It includes TTLs.");
+      "The backup holds the store as of one instant, with its TTLs. Below format level 6 or with "
+      "--partial, its shards may be of different moments, and the command says so.");
   backup->require_subcommand(0, 1);
   // First, because CLI11 2.7 refuses a positional whose name the parent command already has.
   auto* verify = backup->add_subcommand("verify", "Read a whole backup and verify its digests.");
