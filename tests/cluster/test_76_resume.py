@@ -30,6 +30,7 @@ OPTIONS = {
         "--dry-run": None},  # excludes --resume
     "export": {
         "--format": ["csv"], "--prefix": ["r/"], "--snapshot": [], "--resume": None,
+        "--snapshot-id": None,  # needs an ID: see test_85_bulk_jobs.py
         "--stale": None},  # excludes --resume
     "backup": {
         "--base": ["base"], "--full": [],

@@ -10,8 +10,24 @@
 namespace decree::cli {
 namespace {
 
+// Printable ASCII that no format escapes. Without an early exit, the loop is vectorised.
+bool IsPlainText(std::string_view bytes) {
+  unsigned char special = 0;
+  for (const unsigned char c : bytes) special |= (c < 0x20) | (c > 0x7e) | (c == '"') | (c == '\\');
+  return special == 0;
+}
+
+bool HasCsvPunctuation(std::string_view cell) {
+  unsigned char found = 0;
+  for (const char c : cell) {
+    found |= (c == '"') | (c == ',') | (c == ';') | (c == '\t') | (c == '\r') | (c == '\n');
+  }
+  return found != 0;
+}
+
 // Spreadsheets drop or refuse other control characters.
 bool IsCsvText(std::string_view bytes) {
+  if (IsPlainText(bytes)) return true;
   return IsUtf8(bytes) && std::none_of(bytes.begin(), bytes.end(), [](unsigned char c) {
            return c < 0x20 && c != '\t' && c != '\n' && c != '\r';
          });
@@ -28,7 +44,7 @@ bool IsSignedNumber(std::string_view cell) {
 
 std::string CsvCell(std::string cell) {
   if (LooksLikeFormula(cell) && !IsSignedNumber(cell)) cell.insert(0, 1, '\'');
-  const bool plain = cell.find_first_of("\",;\t\r\n") == std::string::npos &&
+  const bool plain = !HasCsvPunctuation(cell) &&
                      !cell.starts_with(' ') && !cell.ends_with(' ') && !cell.starts_with('#');
   if (plain) return cell;
   std::string quoted = "\"";
@@ -42,13 +58,6 @@ std::string ToCsvLine(const Record& record) {
          CsvCell(text ? record.value : ToBase64(record.value)) + ',' +
          (record.expires_at_ms == 0 ? std::string() : std::to_string(record.expires_at_ms)) +
          (text ? "," : ",base64");
-}
-
-// Printable ASCII that no format escapes. Without an early exit, the loop is vectorised.
-bool IsPlainText(std::string_view bytes) {
-  unsigned char special = 0;
-  for (const unsigned char c : bytes) special |= (c < 0x20) | (c > 0x7e) | (c == '"') | (c == '\\');
-  return special == 0;
 }
 
 }  // namespace
@@ -96,11 +105,13 @@ bool LooksLikeFormula(std::string_view cell) {
 std::string ToLine(RecordFormat format, const Record& record) {
   if (format == RecordFormat::kTsv) return EscapeTsv(record.key) + "\t" + EscapeTsv(record.value);
   if (format == RecordFormat::kCsv) return ToCsvLine(record);
-  if (record.expires_at_ms == 0 && IsPlainText(record.key) && IsPlainText(record.value)) {
+  if (IsPlainText(record.key) && IsPlainText(record.value)) {
     std::string line;
-    line.reserve(record.key.size() + record.value.size() + 24);
+    line.reserve(record.key.size() + record.value.size() + 52);
     line.append(R"({"key":")").append(record.key).append(R"(","value":")").append(record.value);
-    return std::move(line.append(R"("})"));
+    if (record.expires_at_ms == 0) return std::move(line.append(R"("})"));
+    line.append(R"(","expires_at":)").append(std::to_string(record.expires_at_ms));
+    return std::move(line.append("}"));
   }
   json::object object;
   const bool text = IsUtf8(record.key) && IsUtf8(record.value);

@@ -40,6 +40,7 @@ struct ExportArgs {
   bool resume = false;
   bool stale = false;
   bool snapshot = false;
+  std::string snapshot_id;
 };
 
 RecordFormat FormatOf(const ExportArgs& args) {
@@ -90,6 +91,11 @@ class ExportRun {
         to_terminal_(to_terminal),
         may_be_stale_(args.stale) {
     options_.prefix = args.prefix;
+    if (snapshot != nullptr && args.prefix.empty() && !snapshot->prefix().empty()) {
+      options_.prefix = snapshot->prefix();
+      context.err << "note: the snapshot holds only keys that begin with '"
+                  << Printable(options_.prefix) << "'\n";
+    }
     options_.limit = 4096;
     options_.read.timeout = context.patience();
   }
@@ -277,10 +283,11 @@ class ExportRun {
   std::uint64_t rows_ = 0;
 };
 
-// Where rows gather. Another prefix or format has a place of its own, so that nobody goes on with
-// an export of other records.
+// Where rows gather. Another prefix, format or snapshot has a place of its own, so that nobody goes
+// on with an export of other records.
 std::string PartialPath(const ExportArgs& args) {
-  const std::string end = args.stale ? ".stale.part" : args.snapshot ? ".snapshot.part" : ".part";
+  std::string end = args.stale ? ".stale.part" : args.snapshot ? ".snapshot.part" : ".part";
+  if (!args.snapshot_id.empty()) end = ".id" + std::to_string(Hash64(args.snapshot_id)) + end;
   if (args.format.empty() && args.prefix.empty()) return args.file + end;
   return args.file + "." + std::to_string(Hash64(args.format + "/" + args.prefix)) + end;
 }
@@ -292,7 +299,8 @@ std::string SavedPartialPath(const std::string& file, JobOptions options) {
   return PartialPath({.file = file,
                       .format = options["--format"],
                       .prefix = options["--prefix"],
-                      .snapshot = options["--snapshot"] == "true"});
+                      .snapshot = options["--snapshot"] == "true",
+                      .snapshot_id = options["--snapshot-id"]});
 }
 
 // Sets the saved options in `args`. Returns an exit code if the export cannot be resumed.
@@ -315,9 +323,12 @@ std::optional<int> ResumeExport(Context& context, const ExportArgs& args, Resuma
   return job.Resume(context, saved, path);
 }
 
-// Null without --snapshot. `partial` is empty for a stream.
+// Null without --snapshot or --snapshot-id. `partial` is empty for a stream.
 Result<std::unique_ptr<ExportSnapshot>> OpenSnapshot(Context& context, const ExportArgs& args,
                                                      const std::string& partial, bool resumes) {
+  if (!args.snapshot_id.empty()) {
+    return ExportSnapshot::Borrow(context.db(), args.snapshot_id, args.prefix, context.patience());
+  }
   if (!args.snapshot) return std::unique_ptr<ExportSnapshot>();
   const std::string id_file = partial.empty() ? "" : partial + ".id";
   return resumes ? ExportSnapshot::Resume(context.db(), id_file)
@@ -332,11 +343,15 @@ int Failed(Context& context, const Status& done, const std::string& what) {
 void AdviseOnExport(Context& context, const ExportArgs& args, const ResumableJob& job,
                     const Error& error) {
   if (error == Errc::kSnapshotExpired) {
-    context.err << "  next: run the command without --resume to export a new snapshot\n";
+    context.err << "  next: "
+                << (args.snapshot ? "run the command without --resume to export a new snapshot\n"
+                                  : "export another snapshot, or take one with --snapshot\n");
     return;
   }
   context.err << "  next: run `" << job.ResumeCommand() << "` to continue"
-              << (args.snapshot ? ", within a minute\n" : "\n");
+              << (args.snapshot               ? ", within a minute\n"
+                  : args.snapshot_id.empty() ? "\n"
+                                             : ", before the snapshot ends\n");
   if (error == Errc::kUnavailable) {
     context.err << "  if a quorum is lost, use --stale instead to export what survives\n";
   }
@@ -403,6 +418,11 @@ int ExportToFile(Context& context, const ExportArgs& args, ResumableJob& job) {
 
 int Export(Context& context, CLI::App& command, ExportArgs& args) {
   ResumableJob job(command, args.file, {.per_run = {"--stale"}});  // which excludes --resume
+  // An unset shell variable must not export the current state instead.
+  if (command.count("--snapshot-id") > 0 && args.snapshot_id.empty()) {
+    return context.FailWith(kExitUsage, "--snapshot-id is empty",
+                            "run `decree snapshot list` to see the IDs");
+  }
   args.name = args.file;
   const InterruptGuard guard(InterruptGuard::End::kSoon);
   std::error_code none;
@@ -464,6 +484,12 @@ void AddExportCommand(CLI::App& app, Context& context) {
                  "Export the store as of one instant. --resume then works only while that snapshot "
                  "lasts, which is a minute after the interruption.")
       ->excludes("--stale");
+  dump->add_option("--snapshot-id", args->snapshot_id,
+                   "Export a snapshot that was taken earlier, or its keys with --prefix. The "
+                   "export keeps it alive, and does not release it.")
+      ->type_name("ID")
+      ->excludes("--stale")
+      ->excludes("--snapshot");
   dump->callback([&context, dump, args] {
     context.run = [dump, args](Context& c) { return Export(c, *dump, *args); };
   });
