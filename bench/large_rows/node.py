@@ -78,6 +78,10 @@ class Node:
     def kill(self) -> None:
         self._node.kill()
 
+    def terminate(self) -> None:
+        """Waits for an orderly stop, which writes all rows to tables."""
+        self._node.terminate(300)
+
     def call(self, method: str, target: str, body: bytes | None = None) -> Response:
         """Raises OSError unless the status is 2xx, and RuntimeError if the node has exited."""
         pid = self.pid

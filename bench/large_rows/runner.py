@@ -4,11 +4,11 @@ import time
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
-from . import (bulk, busy_watch, capacity, contention, distance, embedded, expiry, failover, floor,
-               harness, http_rates, idle, large_shard, memory, move, native, overload, peers,
-               placement, python_writes, range_commit, ranges, rates, read_leases, rebalance,
-               request_cpu, restart, restore, scale_out, small, snapshots, space, split, tail,
-               tenfold, tombstones, watch, weak_node)
+from . import (bulk, bulk_options, busy_watch, capacity, contention, distance, embedded, expiry,
+               failover, floor, harness, http_rates, idle, large_shard, memory, move, native,
+               overload, peers, placement, python_writes, range_commit, ranges, rates, read_leases,
+               rebalance, request_cpu, restart, restore, scale_out, small, snapshots, space, split,
+               tail, tenfold, tombstones, watch, weak_node)
 from .rebalance import Scenario
 from .report import Figure, Report, number
 from .subject import Step, Subject
@@ -112,6 +112,7 @@ ROWS = {
     "expiry-1": Row((functools.partial(expiry.measure, connections=1),)),
     "bulk-alone": Row((bulk.alone,), max_rounds=None),
     "bulk": Row((bulk.all_kinds,)),
+    "bulk-options": Row((bulk_options.measure,), max_rounds=None, default=False),
     "restore": Row((restore.cpu_time,), max_rounds=None, default=False),
     "restore-nodes": Row((restore.more_nodes,), max_rounds=None, default=False),
     "snapshot": Row((snapshots.beside_writes,), max_rounds=None, default=False),
