@@ -227,7 +227,8 @@ def test_an_export_keeps_a_snapshot_alive_while_its_output_blocks(cluster):
     _import(cluster, node, _rows(KEYS[:200], "v" * 100_000))  # more than it reads ahead
     snapshot = _take(node, "ttl=5s")
     with subprocess.Popen(_command(cluster, "export", "--snapshot-id", snapshot, "-"),
-                          stdout=subprocess.PIPE, preexec_fn=die_with_parent) as export:
+                          stdout=subprocess.PIPE, stderr=subprocess.DEVNULL,
+                          preexec_fn=die_with_parent) as export:
         export.stdout.peek()
         time.sleep(8)
         lines = export.stdout.read().count(b"\n")
