@@ -106,7 +106,8 @@ paths:
       responses:
         '204':
           description: The key was deleted or did not exist
-          headers: {Decree-Shard: {$ref: '#/components/headers/Shard'}, Decree-Epoch: {$ref: '#/components/headers/Epoch'},
+          headers: {Decree-Deleted: {description: 'Whether the key existed. Absent before release 0.7.0', schema: {type: boolean}},
+                    Decree-Shard: {$ref: '#/components/headers/Shard'}, Decree-Epoch: {$ref: '#/components/headers/Epoch'},
                     Decree-Node: {$ref: '#/components/headers/Node'}, Decree-Cluster: {$ref: '#/components/headers/Cluster'}}
         '412': {$ref: '#/components/responses/PreconditionFailed'}
         '422': {$ref: '#/components/responses/Problem'}
@@ -181,8 +182,11 @@ paths:
       summary: Read and write keys of any shards atomically
       description: >-
         Conditions and gets see the state before the batch. If any operation fails, nothing is
-        written. A key may be written only once. The operations are limited to 2 MiB in total, the
-        values read to 2 MiB (64 KiB with an idempotency key), and the request body to 4 MiB.
+        written. Unconditional puts and deletes of one key act in order, all return the version and
+        expiry of the last, and count as one operation. Otherwise a key may be written only once.
+        An empty batch succeeds, and its idempotency key is not remembered.
+        The operations are limited to 512 and to 2 MiB in total, the values read to 2 MiB (64 KiB
+        with an idempotency key), and the request body to 4 MiB.
         An add to a value that is not a number, or that overflows, returns 422. Keys of several
         shards and the operations get, add and touch need format level 2, and return 422 until
         `decree upgrade finalize` has run. Likewise, check_range and the TTL `keep` need format
@@ -1195,7 +1199,7 @@ components:
     Batch:
       type: object
       required: [ops]
-      properties: {ops: {type: array, minItems: 1, maxItems: 512, items: {$ref: '#/components/schemas/BatchOp'}}}
+      properties: {ops: {type: array, items: {$ref: '#/components/schemas/BatchOp'}}}
     BatchOp:
       type: object
       description: >-
@@ -1230,6 +1234,7 @@ components:
               value: {type: string, description: 'The value that a get found, or the new value of an add'}
               value_b64: {type: string, description: Base64; replaces `value` if the value is not valid UTF-8}
               created: {type: boolean, description: True if a put created the key}
+              deleted: {type: boolean, description: 'True if a delete found its key, and otherwise absent. Absent before release 0.7.0'}
               expires_at: {type: integer, description: 'Expiry in Unix milliseconds, if the key has a TTL'}
     BatchProblem:
       type: object

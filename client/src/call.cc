@@ -231,7 +231,7 @@ Result<Operation> MakeCas(CasCall call) {
   return operation;
 }
 
-Result<Operation> MakeBatch(BatchCall call, MergedWrites& merged) {
+Result<Operation> MakeBatch(BatchCall call) {
   Operation operation;
   operation.kind = OperationKind::kBatch;
   operation.timeout = call.options.timeout;
@@ -247,12 +247,6 @@ Result<Operation> MakeBatch(BatchCall call, MergedWrites& merged) {
                    "operation " + std::to_string(i) + ": " + op.error().detail());
     }
     operation.ops.push_back(std::move(*op));
-  }
-  // The check finds a key that is written twice, so other batches pay nothing for merging.
-  if (operation.ops.empty() || CheckBatchForDisplay(operation.ops)) return operation;
-  merged.Merge(operation.ops);
-  if (auto ok = CheckBatchForDisplay(operation.ops); !ok) {
-    return Error(ok.error().code(), merged.Renumber(ok.error().detail()));
   }
   return operation;
 }

@@ -2,7 +2,6 @@
 // anything is sent.
 #pragma once
 
-#include "client/src/merged_writes.h"
 #include "decree/client.h"
 #include "kv/api/read_bound.h"
 #include "kv/routing/key_scan.h"
@@ -14,7 +13,7 @@ Result<Operation> MakeGet(GetCall call);
 Result<Operation> MakePut(PutCall call);
 Result<Operation> MakeDel(DelCall call);
 Result<Operation> MakeCas(CasCall call);
-Result<Operation> MakeBatch(BatchCall call, MergedWrites& merged);
+Result<Operation> MakeBatch(BatchCall call);
 Result<Operation> MakeAdd(AddCall call);
 Result<Operation> MakeTouch(TouchCall call);
 Result<Operation> MakeCount(CountCall call);

@@ -120,16 +120,12 @@ void Start(const StatePtr& state, std::uint64_t call, Result<Operation> operatio
 template <class T, class Convert>
 void StartBatch(const StatePtr& state, std::uint64_t call, BatchCall batch, Done<T> done,
                 Convert convert) {
-  MergedWrites merged;
-  Result<Operation> operation = MakeBatch(std::move(batch), merged);
+  Result<Operation> operation = MakeBatch(std::move(batch));
+  // WriteBatch::empty promises success even if the timeout has passed or the node has stopped.
   if (operation && operation->ops.empty() && !state->backend->Inherited()) {
     return state->backend->Post([done = std::move(done)] { done(T()); });
   }
-  Start(state, call, std::move(operation), std::move(done),
-        [merged = std::move(merged), convert = std::move(convert)](OperationResult result) {
-          merged.Expand(result);
-          return convert(std::move(result));
-        });
+  Start(state, call, std::move(operation), std::move(done), std::move(convert));
 }
 
 // To cancel it.
@@ -318,8 +314,9 @@ void Launch(const StatePtr& state, std::uint64_t call, TakeSnapshotCall take, Do
     return Snapshot(std::make_shared<const Client>(std::move(backend), owner->timeout),
                     taken.snapshot->ToText());
   };
-  Start(state, call, TakeSnapshotOperation(std::move(request), timeout), std::move(done),
-        std::move(convert));
+  Operation operation = TakeSnapshotOperation(std::move(request), timeout);
+  operation.renews = true;
+  Start(state, call, std::move(operation), std::move(done), std::move(convert));
 }
 
 namespace {

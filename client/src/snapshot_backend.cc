@@ -16,8 +16,9 @@ class SnapshotBackend final : public ClientBackend {
   SnapshotBackend(std::shared_ptr<ClientBackend> parent,
                   std::shared_ptr<const ReadSnapshotId> snapshot, std::shared_ptr<const void> owner)
       : parent_(std::move(parent)),
-        snapshot_(std::move(snapshot)),
+        snapshot_(std::make_shared<const ReadSnapshotId>(*snapshot)),
         here_(parent_->HereAsOf(snapshot_)),
+        renewed_(std::move(snapshot)),
         owner_(std::move(owner)) {}
 
   void Start(std::uint64_t call, Operation operation,
@@ -27,6 +28,7 @@ class SnapshotBackend final : public ClientBackend {
     {
       const std::lock_guard lock(calls_->mutex);
       calls_->numbers[call] = number;
+      if (operation.kind == OperationKind::kReleaseSnapshot) renewed_.reset();
     }
     parent_->Start(number, std::move(operation),
                    [calls = calls_, call, done = std::move(done)](OperationResult&& result) {
@@ -48,6 +50,7 @@ class SnapshotBackend final : public ClientBackend {
   void Close() override {
     std::unique_lock lock(calls_->mutex);
     const auto pending = calls_->numbers;
+    renewed_.reset();
     lock.unlock();
     for (const auto& [call, number] : pending) parent_->Cancel(number);
     if (!owner_) return;
@@ -105,6 +108,8 @@ class SnapshotBackend final : public ClientBackend {
   const std::shared_ptr<const ReadSnapshotId> snapshot_;
   const std::shared_ptr<ClientBackend> here_;  // may be null
   const std::shared_ptr<Calls> calls_ = std::make_shared<Calls>();
+  // Renewals last as long as this pointer, so reads use a copy of the ID. Needs the calls' mutex.
+  std::shared_ptr<const ReadSnapshotId> renewed_;
   std::shared_ptr<const void> owner_;
 };
 

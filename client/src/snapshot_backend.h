@@ -9,6 +9,7 @@
 namespace decree::client {
 
 // `owner` keeps `parent` open. With an owner, closing the result releases the snapshot.
+// It holds `snapshot` until it is closed or sends a release (see Operation::renews).
 std::shared_ptr<ClientBackend> MakeSnapshotBackend(std::shared_ptr<ClientBackend> parent,
                                                    std::shared_ptr<const ReadSnapshotId> snapshot,
                                                    std::shared_ptr<const void> owner);

@@ -52,7 +52,7 @@ struct Operation {
   Consistency consistency = Consistency::kLinearizable;
   ShardId shard;     // scan, mark, skip, get many: the shard; others: computed from the keys
   ScanRequest scan;  // scan
-  std::vector<BatchOp> ops;  // batch
+  std::vector<BatchOp> ops;  // batch; may be empty, or repeat a key (kv/routing/merged_writes.h)
   std::shared_ptr<const WatchSpec> watch;
   std::vector<std::string> keys;          // get many; all of the shard
   std::shared_ptr<const KeyRange> range;  // scan range, count, delete range
@@ -68,6 +68,8 @@ struct Operation {
   // whatever depth the shard has.
   std::optional<Depth> depth = 0;
   bool bulk = false;  // set by the BulkQueue once the write may start
+  // Take snapshot: the Router renews it while a copy of the result's `snapshot` pointer exists.
+  bool renews = false;
   // Put, delete, batch: the sender's own session (kv/api/implicit_session.h), with which it can
   // repeat the write through any Router. Client 0: the Router uses one of its sessions.
   SessionRef session = {};

@@ -8,9 +8,11 @@
 #include "kv/routing/bulk_queue.h"
 #include "kv/routing/idempotency.h"
 #include "kv/routing/keyed_batch.h"
+#include "kv/routing/merged_writes.h"
 #include "kv/routing/range_delete.h"
 #include "kv/routing/range_scan.h"
 #include "kv/routing/read_snapshots.h"
+#include "kv/routing/snapshot_renewer.h"
 #include "kv/routing/watch/watch_hub.h"
 
 namespace decree {
@@ -48,9 +50,8 @@ Status CheckOperation(const Operation& operation) {
     case OperationKind::kWatch:
     case OperationKind::kShardCall:
     case OperationKind::kReleaseSnapshot:
+    case OperationKind::kBatch:  // checked when it is merged
       return {};
-    case OperationKind::kBatch:
-      return CheckBatchForDisplay(operation.ops);
     default:
       return DisplayLimits(CheckWriteLimits(KindOf(operation), operation.key, operation.value,
                                             ViewOf(operation.condition), operation.ttl_ms),
@@ -68,6 +69,7 @@ class Router::Runner final : public OperationRunner {
         table_(executor, courier, options),
         caller_(std::make_shared<Caller>(executor, courier, table_, options)),
         bulk_(*this),
+        renewer_(*this),
         watches_(std::make_shared<WatchHub>(*this, courier)) {}
 
   Executor& executor() override { return executor_; }
@@ -82,6 +84,11 @@ class Router::Runner final : public OperationRunner {
     }
     if (const Status valid = CheckOperation(operation); !valid) {
       return caller_->Reject(valid.error(), std::move(done));
+    }
+    if (operation.kind == OperationKind::kBatch) {
+      if (operation.ops.empty()) return caller_->Reject(Errc::kOk, std::move(done));  // all is done
+      const Status valid = MergeAndCheckBatch(operation.ops, done);
+      if (!valid) return caller_->Reject(valid.error(), std::move(done));
     }
     const bool writes =
         operation.kind == OperationKind::kPut || operation.kind == OperationKind::kBatch;
@@ -106,6 +113,8 @@ class Router::Runner final : public OperationRunner {
       case OperationKind::kGetMany:
         return operation.snapshot ? of_snapshot() : send(MakeGetManyRequest(std::move(operation)));
       case OperationKind::kTakeSnapshot:
+        if (operation.renews) done = Renewing(*operation.take, std::move(done));
+        return of_snapshot();
       case OperationKind::kReleaseSnapshot:
         return of_snapshot();
       case OperationKind::kScan:
@@ -152,6 +161,7 @@ class Router::Runner final : public OperationRunner {
   void Close() {
     closed_ = true;
     bulk_.Close();
+    renewer_.Close();
     watches_->Close(ClosingError());
     caller_->Close(ClosingError());
     while (!composites_.empty()) composites_.begin()->second->Cancel(ClosingError());
@@ -159,6 +169,14 @@ class Router::Runner final : public OperationRunner {
   }
 
  private:
+  OperationCallback Renewing(const TakeReadSnapshot& take, OperationCallback done) {
+    const milliseconds ttl(take.ttl_ms);
+    return [this, ttl, done = std::move(done)](OperationResult&& taken) {
+      if (taken.code == Errc::kOk) renewer_.Add(taken.snapshot, ttl);
+      if (done) done(std::move(taken));
+    };
+  }
+
   std::uint64_t Run(const std::shared_ptr<CompositeOperation>& operation, OperationCallback done,
                     std::size_t bytes = 0) {
     if (composites_.size() >= kMaxOperations || composite_bytes_ + bytes > kMaxOperationBytes) {
@@ -180,6 +198,7 @@ class Router::Runner final : public OperationRunner {
   RoutingTable table_;
   const std::shared_ptr<Caller> caller_;
   BulkQueue bulk_;
+  SnapshotRenewer renewer_;
   const std::shared_ptr<WatchHub> watches_;
   std::map<std::uint64_t, std::shared_ptr<CompositeOperation>> composites_;
   std::uint64_t last_composite_ = kCompositeBit;

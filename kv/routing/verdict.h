@@ -57,8 +57,8 @@ inline SendWindow::Outcome WindowOutcome(const RpcResponse& response) {
 }
 
 inline Error HolderUnreachable(NodeId holder, const Error& cause) {
-  return {Errc::kSnapshotExpired,
-          "node " + ToString(holder) + " holds a part of the snapshot: " + CauseOf(cause)};
+  return {Errc::kSnapshotExpired, "node " + ToString(holder) + " holds a part of the snapshot: " +
+                                      CauseOf(cause) + "; take a new snapshot and start again"};
 }
 
 // The error of a request that ran out of time after this refusal, or without one (kOk).

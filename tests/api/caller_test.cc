@@ -94,8 +94,10 @@ TEST_F(CallerTest, ABatchIsOneCommandOfItsSessionAtTheShardOfItsKeys) {
 }
 
 TEST_F(CallerTest, ABadBatchIsRefusedBeforeAnythingIsSent) {
-  EXPECT_EQ(Do(BatchOperation({"a", "a"})).code, Errc::kInvalidArgument);
-  EXPECT_EQ(Do(BatchOperation({})).code, Errc::kInvalidArgument);
+  Operation twice = BatchOperation({"a", "a"});
+  twice.ops[1].condition.kind = ConditionKind::kAbsent;
+  EXPECT_EQ(Do(twice).code, Errc::kInvalidArgument);
+  EXPECT_EQ(Do(BatchOperation({"a", ""})).code, Errc::kInvalidArgument);
   EXPECT_TRUE(courier_.calls.empty());
 }
 

@@ -94,7 +94,10 @@ def test_answers_are_as_described(cluster):
     batch = (b'{"ops":[{"op":"put","key":"{t}a","value":"1","ttl":"1h"},'
              b'{"op":"delete","key":"{t}b"},{"op":"check","key":"{t}c","if_absent":true}]}')
     judge.answer(first, "post", "/v1/batch", body=batch)
-    judge.answer(first, "post", "/v1/batch", body=batch.replace(b"{t}b", b"{t}a"), status="400")
+    judge.answer(first, "post", "/v1/batch", body=batch.replace(b'"{t}b"', b'"{t}a"'))
+    judge.answer(first, "post", "/v1/batch", body=batch)
+    twice = batch.replace(b'"{t}b"', b'"{t}a","if_version":1')
+    judge.answer(first, "post", "/v1/batch", body=twice, status="400")
     failing = b'{"ops":[{"op":"put","key":"{t}a","value":"2","if_absent":true}]}'
     judge.answer(first, "post", "/v1/batch", body=failing, status="412")
     judge.answer(first, "post", "/v1/admin/moves", body=b"{}", status="400")

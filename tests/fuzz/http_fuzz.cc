@@ -109,7 +109,7 @@ ScanResult PageOf(const KeyRange& range) {
 // Nothing is there: conditions that want something fail.
 OperationResult AnswerOf(const std::vector<BatchOp>& ops) {
   OperationResult result;
-  DECREE_CHECK(CheckBatchLimits(ViewOf(ops)).has_value());
+  for (const BatchOp& op : ops) DECREE_CHECK(IsRange(op.kind) || CheckKey(op.key).has_value());
   for (const BatchOp& op : ops) {
     if (op.condition.kind == ConditionKind::kVersionIs) result.code = Errc::kPreconditionFailed;
     if (result.code != Errc::kOk) break;

@@ -187,7 +187,6 @@ TEST_F(HttpBatchTest, WhatIsWrongIsNamedByIndexAndField) {
       {R"({"op":"put","key":"b","value":"x","ttl":30})", "\"ttl\" must be a string such as"},
       {R"({"op":"put","key":"b","value":"x","ttl":"0s"})", "\"ttl\" must be a duration"},
       {R"({"op":"put","key":"b","value":"x","vlaue":"x"})", "unknown field \"vlaue\""},
-      {R"({"op":"put","key":"a","value":"x"})", "duplicate key, already written by operation 0"},
       {"[]", "expected a JSON object"}};
   for (const auto& [op, why] : wrong) {
     const std::string detail = WhyNot(good + op);
@@ -201,17 +200,12 @@ TEST_F(HttpBatchTest, ABodyThatIsNoBatchIs400) {
   const std::string deep = std::string(5'000, '[') + std::string(5'000, ']');
   for (const std::string& body :
        {std::string(), std::string("no JSON"), std::string("[]"), std::string("{}"),
-        std::string(R"({"ops":{}})"), std::string(R"({"ops":[]})"),
+        std::string(R"({"ops":{}})"),
         std::string(R"({"ops":[{"op":"delete","key":"a"}],"more":1})"),
         std::string("{\"ops\":[{\"op\":\"delete\",\"key\":\"\xff\"}]}"),
         "{\"ops\":" + deep + "}"}) {
     EXPECT_EQ(Ask("POST", "/v1/batch", {}, body).status, 400) << body.substr(0, 60);
   }
-  std::string many;
-  for (std::size_t i = 0; i <= kMaxBatchOps; ++i) {
-    many += (i == 0 ? "" : ",") + (R"({"op":"delete","key":")" + std::to_string(i)) + "\"}";
-  }
-  EXPECT_NE(WhyNot(many).find("1 to 512 operations, not 513"), std::string::npos);
   EXPECT_EQ(Batch(R"({"op":"delete","key":"a"})", "?ttl=3s").status, 400);
   EXPECT_EQ(Batch(R"({"op":"delete","key":"a"})", "?timeout=0").status, 400);
   EXPECT_EQ(store.last.kind, OperationKind::kGet) << "nothing of it was sent";
@@ -253,10 +247,6 @@ TEST_F(HttpBatchTest, ItsBodyMayBeFourMebibytes) {
   ASSERT_GT(two.size(), tuning.limits.body_bytes);
   EXPECT_EQ(Batch(two).status, 200);
   EXPECT_EQ(store.last.ops.at(1).value.size(), kMaxValueBytes);
-  EXPECT_EQ(
-      Batch(two + R"(,{"op":"put","key":"c","value":")" + std::string(2'000, 'v') + "\"}").status,
-      413)
-      << "over 2 MiB of operations";
   const std::string over(kBatchBodyBytes + 1, ' ');
   EXPECT_EQ(Ask("POST", "/v1/batch", {}, over).status, 413);
   EXPECT_EQ(Ask("POST", "/v1/batch?timeout=1s", {}, std::string(kBatchBodyBytes, ' ')).status, 400)

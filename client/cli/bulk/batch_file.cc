@@ -105,6 +105,10 @@ Result<BatchFile> ParseBatchFile(const std::string& bytes) {
   if (HasTooManyValues(content)) {
     return Error(Errc::kTooLarge, "the file has too many operations for one batch");
   }
+  // An empty list is a batch, but an empty file is more likely the output of a failed command.
+  if (content.find_first_not_of(kJsonSpace) == std::string_view::npos) {
+    return Bad("the batch contains no operations");
+  }
   BatchFile file;
   json::parser parser;
   for (std::size_t at = content.find_first_not_of(kJsonSpace); at < content.size();) {
@@ -115,7 +119,6 @@ Result<BatchFile> ParseBatchFile(const std::string& bytes) {
     if (const Status added = AddValue(parser.release(), &file); !added) return added.error();
     at = content.find_first_not_of(kJsonSpace, end);
   }
-  if (file.batch.empty()) return Bad("the batch contains no operations");
   return file;
 }
 

@@ -25,7 +25,7 @@ class Client;
 struct SnapshotOptions {  // of Client::TakeSnapshot
   // Only keys that start with it can be read. With a {tag}, a snapshot costs least.
   std::string prefix{};  // NOLINT(readability-redundant-member-init): may be left out by callers
-  // It ends once it has not been read for this long. At most an hour; zero: a minute.
+  // How long it outlives a program that died or was stopped. At most an hour; zero: a minute.
   std::chrono::milliseconds ttl{0};
   std::chrono::milliseconds timeout{0};  // of taking it; zero: the client's, but at least 10 s
 };
@@ -38,7 +38,7 @@ struct SnapshotOptions {  // of Client::TakeSnapshot
 // once the snapshot has ended or a node that holds a part of it is unreachable.
 //
 // Thread-safe. Copies and their RowRanges share the snapshot, and the last one releases it without
-// waiting. They do not need their Client any more.
+// waiting. Until then it is renewed in the background. They do not need their Client any more.
 class Snapshot {
  public:
   // For Client::TakeSnapshot.

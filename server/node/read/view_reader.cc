@@ -7,8 +7,9 @@ std::shared_ptr<const PinnedView> ViewReader::Find(std::uint64_t snapshot, Shard
   const auto views = env_.resources().read_snapshots.Use(snapshot, env_.executor().Now());
   if (views && views->contains(shard)) return views->at(shard);
   reply(ResponseOf(Error(Errc::kSnapshotExpired,
-                         "the snapshot has ended: it was released, was unused for its ttl, or was "
-                         "dropped by a node that restarted or needed the space")));
+                         "the snapshot has ended: it was released, was not renewed for its ttl, or "
+                         "was dropped by a node that restarted or needed the space; take a new "
+                         "snapshot and start again, with a longer ttl if your program pauses")));
   return nullptr;
 }
 

@@ -93,7 +93,7 @@ TEST(BatchFileTest, RefusesAHugeArrayBeforeBuildingIt) {
 
 TEST(BatchFileTest, SaysWhichOperationIsWrongAndHow) {
   EXPECT_EQ(WhyNot(""), "the batch contains no operations");
-  EXPECT_EQ(WhyNot(R"({"ops":[]})"), "the batch contains no operations");
+  EXPECT_TRUE(ParseBatchFile(R"({"ops":[]})").value().batch.empty());
   EXPECT_NE(WhyNot(R"({"ops":[],"more":1})").find("no other fields"), std::string::npos);
   EXPECT_NE(WhyNot("{\"op\"\n").find("line 1 is not valid JSON"), std::string::npos);
   const std::string good = R"({"op":"put","key":"a","value":"1"})"

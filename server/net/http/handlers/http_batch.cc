@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "decree/types.h"
-#include "kv/api/display_detail.h"
 #include "kv/api/limits.h"
 #include "kv/json/batch_json.h"
 #include "server/net/http/handlers/http_json.h"
@@ -56,7 +55,6 @@ Result<std::vector<BatchOp>> ParseOps(std::string_view body) {
     }
     ops.push_back(std::move(*op));
   }
-  if (const Status limits = CheckBatchForDisplay(ops); !limits) return limits.error();
   return ops;
 }
 
@@ -74,6 +72,7 @@ json::object ToJson(BatchOpKind kind, const CommandResult& batch, std::size_t in
                          (ReturnsOldValue(kind) && result.version != 0);
   if (has_value && index < batch.values.size()) AddText(object, "value", batch.values[index]);
   if (kind == BatchOpKind::kPut) object["created"] = result.created;
+  if (kind == BatchOpKind::kDelete && result.created) object["deleted"] = true;
   if (result.expires_at_ms != 0) object["expires_at"] = result.expires_at_ms;
   return object;
 }

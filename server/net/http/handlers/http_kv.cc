@@ -74,6 +74,7 @@ HttpResponse WriteResponse(const KvRequest& request, const CommandResult& comman
   HttpResponse response;
   if (request.kind == OperationKind::kDelete) {
     response.status = 204;
+    response.AddField("Decree-Deleted", command.created ? "true" : "false");
     return response;
   }
   response.status = command.created ? 201 : 200;

@@ -1,17 +1,42 @@
-#include "client/src/merged_writes.h"
+#include "kv/routing/merged_writes.h"
 
 #include <charconv>
+#include <cstddef>
 #include <numeric>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
 
+#include "kv/api/display_detail.h"
 #include "kv/api/limits.h"
 #include "kv/base/check.h"
 #include "kv/base/flat_map.h"
 
-namespace decree::detail {
+namespace decree {
 namespace {
+
+class MergedWrites {
+ public:
+  // An invalid operation stays, so that the batch is still refused.
+  void Merge(std::vector<BatchOp>& ops);
+
+  // Turns the result of the operations that were sent into that of all operations.
+  void Expand(OperationResult& result) const;
+  // Gives each "operation N" in an error's detail the number that the caller knows.
+  std::string Renumber(std::string detail) const;
+
+ private:
+  struct Original {
+    std::size_t sent = 0;  // the index of the operation that was sent for it
+    BatchOpKind kind = BatchOpKind::kPut;
+  };
+
+  void ExpandSuccess(CommandResult& command) const;
+
+  std::vector<Original> originals_;
+  std::vector<std::size_t> original_of_sent_;
+};
 
 bool IsPutOrDelete(BatchOpKind kind) {
   return kind == BatchOpKind::kPut || kind == BatchOpKind::kDelete;
@@ -40,8 +65,6 @@ std::vector<std::size_t> FindLastWrites(std::vector<BatchOp>& ops) {
   return last;
 }
 
-}  // namespace
-
 void MergedWrites::Merge(std::vector<BatchOp>& ops) {
   DECREE_CHECK(originals_.empty());
   const std::vector<std::size_t> last = FindLastWrites(ops);
@@ -58,7 +81,6 @@ void MergedWrites::Merge(std::vector<BatchOp>& ops) {
 }
 
 void MergedWrites::Expand(OperationResult& result) const {
-  if (originals_.empty()) return;
   CommandResult& command = result.command;
   if (result.code == Errc::kOk) {
     if (command.ops.size() == original_of_sent_.size()) ExpandSuccess(command);
@@ -104,4 +126,22 @@ std::string MergedWrites::Renumber(std::string detail) const {
   return detail;
 }
 
-}  // namespace decree::detail
+}  // namespace
+
+Status MergeAndCheckBatch(std::vector<BatchOp>& ops, OperationCallback& done) {
+  // The check finds a key that is written twice, so other batches pay nothing for merging.
+  if (CheckBatchForDisplay(ops)) return {};
+  MergedWrites merged;
+  merged.Merge(ops);
+  if (const Status valid = CheckBatchForDisplay(ops); !valid) {
+    return Error(valid.error().code(), merged.Renumber(valid.error().detail()));
+  }
+  if (!done) return {};
+  done = [merged = std::move(merged), inner = std::move(done)](OperationResult&& result) {
+    merged.Expand(result);
+    inner(std::move(result));
+  };
+  return {};
+}
+
+}  // namespace decree
