@@ -87,6 +87,10 @@ int decree_wait_ready(decree_t* db, uint32_t timeout_ms, decree_error_t** error)
   });
 }
 
+int decree_read_keys_again(decree_t* db, decree_error_t** error) {
+  return WithNode(db, Effect::kNone, error, [](Node& node) { return node.ReadKeysAgain(); });
+}
+
 int decree_backup(decree_t* db, const char* directory, decree_error_t** error) {
   return WithNode(db, Effect::kNone, error, [&](Node& node) {
     return directory == nullptr ? NullArgument("directory") : node.Backup(directory);

@@ -2,12 +2,14 @@
 #include <gtest/gtest.h>
 
 #include <cstdint>
+#include <fstream>
 #include <stdexcept>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "decree/c.h"
+#include "kv/auth/token.h"
 #include "server/c_api/errors.h"
 #include "server/c_api/settings.h"
 #include "tests/store/temp_dir.h"
@@ -421,6 +423,35 @@ TEST_F(CApiTest, AnIgnoredErrorFailsTheTransaction) {
   };
   ExpectInvalid(decree_transact(db_, function, nullptr, kCTimeoutMs, Out()), "key");
   EXPECT_EQ(Get("a"), "not_found");
+}
+
+TEST_F(CApiTest, ReadsItsAuthFileAgain) {
+  const std::string file = dir_.Sub("tokens");
+  const auto allow = [&file](const std::string& token) {
+    std::ofstream(file) << "app write " << ToText(HashToken(token)) << "\n";
+  };
+  allow("old");
+  const std::string auth_file = "auth_file=" + file;
+  const char* const settings[] = {"shards=1", "listen=127.0.0.1:0", auth_file.c_str(), nullptr};
+  decree_close(std::exchange(db_, nullptr));
+  ASSERT_EQ(decree_open(dir_.Sub("guarded").c_str(), settings, &db_, Out()), DECREE_OK)
+      << Message();
+  const auto connect = [this](const std::string& token) {
+    ClientOptions options;
+    options.endpoints = {"127.0.0.1:" + std::to_string(decree_listen_port(db_))};
+    options.timeout = std::chrono::milliseconds(kCTimeoutMs);
+    options.token = token;
+    return Client::Connect(options).value();
+  };
+  allow("new");
+  const Client old = connect("old");
+  EXPECT_TRUE(old.Put("k", "v"));
+  ASSERT_EQ(decree_read_keys_again(db_, Out()), DECREE_OK) << Message();
+  EXPECT_EQ(old.Get("k").error(), Errc::kUnauthorized);
+  std::ofstream(file) << "damaged\n";
+  ExpectInvalid(decree_read_keys_again(db_, Out()), file);
+  EXPECT_TRUE(connect("new").Get("k"));
+  ExpectInvalid(decree_read_keys_again(nullptr, Out()), "db");
 }
 
 TEST_F(CApiTest, BacksUpAndRestores) {

@@ -120,7 +120,7 @@ struct decree_scan_options_t {
   size_t start_size;    // 0: no lower bound
   const char* end;      // only keys below it
   size_t end_size;      // 0: no upper bound
-  size_t page_rows;     // rows fetched per request, at most 10,000; 0: 1,000
+  size_t page_rows;     // rows fetched per request, at most 10,000; 0: from 4, growing to 1,000
 };
 typedef struct decree_scan_options_t decree_scan_options_t;  // see the struct
 
@@ -140,7 +140,7 @@ struct decree_snapshot_options_t {
   uint32_t flags;       // must be 0
   const char* prefix;   // only keys that start with it can be read
   size_t prefix_size;   // 0: any key
-  uint64_t ttl_ms;      // it ends when unused for this long, at most an hour; 0: a minute
+  uint64_t ttl_ms;      // it outlives a dead program this long, at most an hour; 0: a minute
 };
 typedef struct decree_snapshot_options_t decree_snapshot_options_t;  // see the struct
 
@@ -175,6 +175,9 @@ int decree_connect(const char* uri, decree_t** db, decree_error_t** error);
 uint16_t decree_listen_port(const decree_t* db);
 // Waits until every shard of an embedded store's cluster has a leader.
 int decree_wait_ready(decree_t* db, uint32_t timeout_ms, decree_error_t** error);
+// Reads an embedded store's certificates and auth file again, as SIGHUP makes decreed do.
+// DECREE_INVALID_ARGUMENT names a file that cannot be used; what was read from it before stays.
+int decree_read_keys_again(decree_t* db, decree_error_t** error);
 // Backs up an embedded store's whole cluster into a new directory, as `decree backup` does.
 int decree_backup(decree_t* db, const char* directory, decree_error_t** error);
 // Restores a backup into an empty embedded store, as `decree restore` does.
@@ -210,6 +213,7 @@ void decree_iterator_free(decree_iterator_t* iterator);
 
 // Takes a snapshot, whose reads all see one instant. They fail with DECREE_INVALID_ARGUMENT outside
 // its prefix, and with DECREE_SNAPSHOT_EXPIRED once it has ended. Threads may share it.
+// It is renewed in the background until it is freed.
 int decree_snapshot_take(decree_t* db, const decree_snapshot_options_t* options,
                          decree_snapshot_t** snapshot, decree_error_t** error);
 // As decree_get.
