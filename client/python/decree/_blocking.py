@@ -240,7 +240,8 @@ class Client:
                  timeout: float | None = None) -> Snapshot:
         """Takes a snapshot of the keys with a prefix. All its reads see one instant of this call.
 
-        ttl: It ends when it has not been read for this long: a minute, or at most an hour.
+        ttl: How long it outlives a program that dies or drops it without close(): a minute, or at
+            most an hour. Until then a thread renews it.
         """
         return Snapshot(self._twin.snapshot(prefix, ttl=ttl, timeout=timeout))
 

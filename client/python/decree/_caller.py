@@ -6,12 +6,14 @@ from typing import NamedTuple, TypeVar
 from ._attempt import Request
 from ._delivery import Delivery
 from ._io import Io
-from ._requests import page, rows_wanted
+from ._requests import PAGE_ROWS, page, rows_wanted
 from ._values import Item, Query, timeout_seconds, to_int
 
 T = TypeVar("T")
 
 _MAX_TIMEOUT_S = 1800  # Retries must end well within the hour that an idempotency key lasts.
+_FIRST_PAGE_ROWS = 16  # A loop that ends early has then fetched little in vain.
+_PAGE_GROWTH = 8
 
 
 def checked_timeout(timeout: float) -> float:
@@ -36,12 +38,16 @@ class Caller(NamedTuple):
         self.delivery.require_open()
         return self.io.call(self.delivery.send(request, self.deadline()), self.timeout_s)
 
-    async def scan(self, query: Query, limit: int | None, page_size: int) -> AsyncIterator[Item]:
-        wanted, cursor, page_size = rows_wanted(limit), None, to_int(page_size, "page_size")
+    async def scan(self, query: Query, limit: int | None,
+                   page_size: int | None) -> AsyncIterator[Item]:
+        wanted, cursor = rows_wanted(limit), None
+        largest = PAGE_ROWS if page_size is None else to_int(page_size, "page_size")
+        size = _FIRST_PAGE_ROWS if limit is None and page_size is None else largest
         while wanted:
-            rows = await self.call(page(query, cursor, min(wanted, page_size)))
+            rows = await self.call(page(query, cursor, min(wanted, size)))
             for item in rows.items:
                 yield item
             if rows.cursor is None:
                 return
             wanted, cursor = wanted - len(rows.items), rows.cursor
+            size = min(size * _PAGE_GROWTH, largest)

@@ -7,9 +7,11 @@ from . import _requests, op
 from ._caller import Caller, checked_timeout
 from ._delivery import Delivery
 from ._feed import Feed
+from ._fork import PerProcess
 from ._io import AsyncIo, Io
 from ._lock import AsyncLock
-from ._requests import PAGE_ROWS, Range
+from ._renewer import Renewer
+from ._requests import Range
 from ._snapshot import AsyncSnapshot
 from ._transaction import AsyncTransaction, transact
 from ._values import Data, Duration, Item, Query, Result, to_bytes
@@ -26,6 +28,7 @@ class AsyncClient:
         """Takes the same arguments as Client."""
         self._caller = Caller(self._make_io(), Delivery(endpoints, token, tls),
                               checked_timeout(timeout))
+        self._renewer = PerProcess(Renewer)
 
     def _make_io(self) -> Io:
         return AsyncIo()
@@ -37,8 +40,9 @@ class AsyncClient:
         await self.close()
 
     async def close(self) -> None:
-        """Closes the connections. Close all watches and release all locks first."""
+        """Closes the connections. Close all watches and snapshots and release all locks first."""
         self._caller.delivery.close()
+        self._renewer.get().clear()
 
     async def get(self, key: Data, *, stale: bool = False,
                   timeout: float | None = None) -> Item | None:
@@ -59,12 +63,17 @@ class AsyncClient:
             key, value, ttl, 0 if if_absent else if_version, if_present, idempotency_key))
 
     async def delete(self, key: Data, *, if_version: int | None = None,
-                     idempotency_key: str | None = None, timeout: float | None = None) -> None:
-        """Deletes a key, which need not exist. A false condition raises ConditionFailed."""
+                     idempotency_key: str | None = None,
+                     timeout: float | None = None) -> bool | None:
+        """Deletes a key, and returns whether it existed. A false condition raises ConditionFailed.
+
+        A node before release 0.7.0 does not tell, and the result is then None.
+        """
         if if_version == 0:
             await self.batch(op.check(key, 0), timeout=timeout)
-            return
-        await self._caller.within(timeout).call(_requests.delete(key, if_version, idempotency_key))
+            return False
+        return await self._caller.within(timeout).call(
+            _requests.delete(key, if_version, idempotency_key))
 
     async def add(self, key: Data, delta: int = 1, *, ttl: Duration | None = None,
                   idempotency_key: str | None = None, timeout: float | None = None) -> int:
@@ -89,12 +98,12 @@ class AsyncClient:
 
     async def scan(self, prefix: Data = "", *, start: Data = "", end: Data = "",
                    limit: int | None = None, reverse: bool = False, keys_only: bool = False,
-                   stale: bool = False, page_size: int = PAGE_ROWS,
+                   stale: bool = False, page_size: int | None = None,
                    timeout: float | None = None) -> AsyncIterator[Item]:
         """Yields up to `limit` items in key order, from `start` up to but excluding `end`.
 
         For one instant, use snapshot(). With `keys_only`, the values are empty. `timeout` is
-        per page.
+        per page. Without `limit` and `page_size`, pages start small and grow to 1,000 items.
         """
         query = Range(prefix, start, end).query(stale=stale, reverse=reverse, keys_only=keys_only)
         async for item in self._caller.within(timeout).scan(query, limit, page_size):
@@ -121,7 +130,7 @@ class AsyncClient:
     def snapshot(self, prefix: Data = "", *, ttl: Duration | None = None,
                  timeout: float | None = None) -> AsyncSnapshot:
         """Like Client.snapshot(), but it is taken when `async with` enters it."""
-        return AsyncSnapshot(self._caller, to_bytes(prefix), ttl, timeout)
+        return AsyncSnapshot(self._caller, self._renewer, to_bytes(prefix), ttl, timeout)
 
     def watch(self, prefix: Data = "", *, key: Data | None = None, initial: bool = False,
               cursor: str | None = None) -> AsyncWatch:

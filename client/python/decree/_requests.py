@@ -77,9 +77,14 @@ def put(key: Data, value: Data, ttl: Duration | None, if_version: int | None,
                    writes=True, idempotency_key=idempotency_key)
 
 
-def delete(key: Data, if_version: int | None, idempotency_key: str | None = None) -> Request[None]:
-    return Request("DELETE", key_path(key), lambda _: None, headers=_condition(if_version),
-                   writes=True, idempotency_key=idempotency_key)
+def delete(key: Data, if_version: int | None,
+           idempotency_key: str | None = None) -> Request[bool | None]:
+    def parse(response: Response) -> bool | None:
+        deleted = response.headers.get("decree-deleted")
+        return None if deleted is None else deleted == "true"
+
+    return Request("DELETE", key_path(key), parse, headers=_condition(if_version), writes=True,
+                   idempotency_key=idempotency_key)
 
 
 def delete_prefix(prefix: Data) -> Request[int]:

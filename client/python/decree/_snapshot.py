@@ -1,5 +1,6 @@
 """Reads as of one instant."""
 import contextlib
+import time
 from collections.abc import AsyncIterator
 from urllib.parse import quote
 
@@ -7,10 +8,15 @@ from . import _fork, _requests
 from ._attempt import Request
 from ._caller import Caller
 from ._errors import Error
-from ._requests import PAGE_ROWS, Range
-from ._values import Data, Duration, Item, Query, format_duration, to_bytes
+from ._renewer import Lease, Renewer
+from ._requests import Range
+from ._steps import Steps
+from ._values import Data, Duration, Item, Query, format_duration, to_bytes, ttl_seconds
 
 _RELEASE_S = 2
+_RENEWAL_S = 2
+_DEFAULT_TTL_S = 60
+_MAX_KEY_BYTES = 1024
 
 
 class AsyncSnapshot:
@@ -19,11 +25,13 @@ class AsyncSnapshot:
     A read outside the prefix raises Refused. After the snapshot's end, it raises SnapshotExpired.
     """
 
-    def __init__(self, caller: Caller, prefix: bytes, ttl: Duration | None,
-                 timeout: float | None) -> None:
+    def __init__(self, caller: Caller, renewer: _fork.PerProcess[Renewer], prefix: bytes,
+                 ttl: Duration | None, timeout: float | None) -> None:
         self._caller, self._taker, self._prefix = caller, caller.within(timeout), prefix
         self._query: Query = {"prefix": prefix or None, "ttl": format_duration(ttl)}
+        self._renewer, self._ttl = renewer, _DEFAULT_TTL_S if ttl is None else ttl
         self._id: str | None = None
+        self._lease: Lease | None = None
         self._process = _fork.process()
 
     async def __aenter__(self) -> "AsyncSnapshot":
@@ -33,6 +41,9 @@ class AsyncSnapshot:
             "POST", "/v1/snapshots", lambda response: str(response.json()["id"]), self._query,
             body=b""))
         self._process = _fork.process()
+        self._lease = self._renewer.get().add(self._renewal, ttl_seconds(self._ttl))
+        if self._caller.delivery.closed:  # Meanwhile.
+            self._renewer.get().remove(self._lease)
         return self
 
     async def __aexit__(self, *_: object) -> None:
@@ -42,6 +53,8 @@ class AsyncSnapshot:
         """Releases the snapshot. If that fails, its TTL ends it. A forked child leaves it alone."""
         if self._id is None or self._process != _fork.process():
             return
+        if self._lease:
+            self._renewer.get().remove(self._lease)
         release = Request("DELETE", "/v1/snapshots/" + quote(self._id), lambda _: None)
         with contextlib.suppress(Error, RuntimeError):  # The latter if the client is closed.
             await self._caller.within(_RELEASE_S).call(release)
@@ -61,7 +74,7 @@ class AsyncSnapshot:
 
     async def scan(self, prefix: Data = "", *, start: Data = "", end: Data = "",
                    limit: int | None = None, reverse: bool = False, keys_only: bool = False,
-                   page_size: int = PAGE_ROWS,
+                   page_size: int | None = None,
                    timeout: float | None = None) -> AsyncIterator[Item]:
         """Like Client.scan(). Without a prefix, it uses that of the snapshot."""
         query = self._range(prefix, start, end, reverse=reverse, keys_only=keys_only)
@@ -73,6 +86,12 @@ class AsyncSnapshot:
         """Like Client.count(). Without a prefix, it uses that of the snapshot."""
         request = _requests.count(self._range(prefix, start, end))
         return (await self._caller.within(timeout).call(request))[0]
+
+    def _renewal(self) -> Steps[Item | None]:
+        """Any read renews all parts. This key is unlikely to exist, so no value is sent."""
+        request = _requests.get((self._prefix + b"\xff renewal")[:_MAX_KEY_BYTES])
+        request.query["snapshot"], request.urgent = self.id, True
+        return self._caller.delivery.send(request, time.monotonic() + _RENEWAL_S)
 
     def _range(self, prefix: Data, start: Data, end: Data, **flags: bool) -> Query:
         keys = Range(to_bytes(prefix) or self._prefix, start, end)

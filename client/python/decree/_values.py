@@ -4,7 +4,7 @@ import math
 import operator
 import re
 import time
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime, timedelta, timezone
 from typing import Any, Literal, Union
 
@@ -15,7 +15,7 @@ Query = dict[str, Union[str, bytes, int, None]]
 
 _EPOCH = datetime.fromtimestamp(0, timezone.utc)
 _UNIT_S = {"ms": 0.001, "s": 1, "m": 60, "h": 3600, "d": 86400}
-_DURATION_PART = r"([0-9]+(?:\.[0-9]+)?)(ms|s|m|h|d)"
+_DURATION_PART = r"([0-9]+(?:\.[0-9]*)?|\.[0-9]+)(ms|s|m|h|d)"
 
 
 @dataclass(frozen=True)
@@ -41,6 +41,8 @@ class Result:
     value: bytes | None  # What a get found, or the decimal sum of an add.
     created: bool
     expires_at: datetime | None
+    # A delete found its key. A node before release 0.7.0 does not tell.
+    deleted: bool = field(default=False, compare=False)
 
     @property
     def text(self) -> str | None:
@@ -147,4 +149,5 @@ def parse_item(fields: Json) -> Item:
 
 def parse_result(fields: Json) -> Result:
     return Result(parse_version(fields["version"]), parse_bytes(fields, "value"),
-                  fields.get("created", False), parse_time(fields.get("expires_at")))
+                  fields.get("created", False), parse_time(fields.get("expires_at")),
+                  fields.get("deleted", False))

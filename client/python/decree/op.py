@@ -1,6 +1,7 @@
 """The operations of Client.batch().
 
 Conditions and gets see the state before the batch. Version 0 means that the key is absent.
+Unconditional puts and deletes of one key act in order. No other write may repeat a key.
 """
 from dataclasses import dataclass
 
