@@ -98,6 +98,19 @@ def check_one_screen(dashboard):
     expect(not cut, f"these moves do not show their target: {cut}")
 
 
+def check_drain_buttons_fit(dashboard):
+    for width in (1341, 1280, 1024, 390):
+        dashboard.page.look(width, SCREEN[1])
+        hidden = dashboard.page.value("""[...document.querySelectorAll('#nodes button')]
+            .map((button) => button.getBoundingClientRect().right -
+                             button.closest('.scroll').getBoundingClientRect().right)""")
+        expect(hidden and max(hidden) < 1, f"{hidden} pixels are cut off at a width of {width}")
+        scrolls = dashboard.page.value("((box) => box.scrollWidth > box.clientWidth)"
+                                       "(document.querySelector('#nodes .scroll'))")
+        expect(not scrolls or width == 390, f"the table of nodes scrolls at a width of {width}")
+    dashboard.page.look(*SCREEN)
+
+
 def check_the_list_of_moves(dashboard):
     """It is compact, sorted by shard, and names the stages as the API and the CLI do."""
     rows = dashboard.page.value("""[...document.querySelectorAll('#moves [data-state=moving]')]
@@ -183,6 +196,7 @@ def run(cluster, photographs):
         check_charts_survive_a_reload(dashboard)
         check_the_settings(dashboard, first)
         check_one_screen(dashboard)
+        check_drain_buttons_fit(dashboard)
         check_the_list_of_moves(dashboard)
         check_pause_all(dashboard, first)
         check_bad_links(dashboard)
