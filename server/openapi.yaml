@@ -764,6 +764,47 @@ paths:
         '200': {description: The compaction, content: {application/json: {schema: {$ref: '#/components/schemas/Compaction'}}}}
         '404': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/snapshots:
+    parameters: [{$ref: '#/components/parameters/timeout'}]
+    get:
+      tags: [cluster]
+      operationId: getSnapshots
+      summary: List the read snapshots of all nodes, the oldest first
+      description: >-
+        Without the role `admin`, only the caller's own snapshots have an ID and an owner. Those of
+        backups are not listed. Releases before 0.7.0 return 404.
+      parameters:
+        - {name: shard, in: query, description: Only snapshots that can read this shard, schema: {$ref: '#/components/schemas/Id'}}
+      responses:
+        '200':
+          description: The snapshots
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [snapshots, unanswered]
+                properties:
+                  snapshots: {type: array, items: {$ref: '#/components/schemas/Snapshot'}}
+                  unanswered: {$ref: '#/components/schemas/UnansweredNodes'}
+                  note: {type: string, description: Why some IDs are null}
+        '404': {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/Problem'}
+    delete:
+      tags: [cluster]
+      operationId: releaseAllSnapshots
+      summary: Release every listed snapshot
+      responses:
+        '200':
+          description: The snapshots have ended on all nodes that answered
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [released, unanswered]
+                properties:
+                  released: {type: integer}
+                  unanswered: {$ref: '#/components/schemas/UnansweredNodes'}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/admin/settings:
     parameters: [{$ref: '#/components/parameters/timeout'}]
     get:
@@ -1295,7 +1336,7 @@ components:
         upgrade_due: {type: boolean, description: 'Every node supports a higher format level, so the upgrade can be finalized'}
         alarms:
           type: array
-          description: Stalled moves, digest mismatches, wrong clocks, full, slow or restored disks, shards near a limit, and zones with too many voters. A mismatch that a move found is cleared when a later move of the shard succeeds, any other by a later comparison. An alarm that concerns no move has move 0
+          description: Stalled moves, digest mismatches, wrong clocks, full, slow or restored disks, shards or snapshots near a limit, certificates that expire within two weeks, and zones or nodes with `all_shards` that have too many voters. A mismatch that a move found is cleared when a later move of the shard succeeds, any other by a later comparison. An alarm that concerns no move has move 0
           items:
             type: object
             required: [shard, move, reason]
@@ -1306,9 +1347,10 @@ components:
               kind:
                 type: string
                 description: Absent for an alarm about a move or differing replicas
-                x-extensible-enum: [all_shards_unmet, clock_skew, disk_full, disk_slow, link_down, link_slow, node_slow,
-                                    node_unreachable, node_unsteady, replica_damaged, replica_stuck, shard_limit, zone_majority]
-              limit: {type: string, description: 'For `shard_limit`, the name of the limit'}
+                x-extensible-enum: [all_shards_majority, all_shards_unmet, certificate_expiry, clock_skew, disk_full, disk_slow,
+                                    link_down, link_slow, node_slow, node_unreachable, node_unsteady, replica_damaged,
+                                    replica_stuck, shard_limit, snapshot_limit, zone_majority]
+              limit: {type: string, description: 'For `shard_limit` and `snapshot_limit`, the name of the limit'}
               node: {type: [integer, 'null']}
               reason: {type: string}
               reason_text: {$ref: '#/components/schemas/DisplayText'}
@@ -1565,6 +1607,27 @@ components:
               state: {type: string, x-extensible-enum: [skipped, failed]}
               shards: {type: array, items: {$ref: '#/components/schemas/ShardId'}}
               detail: {type: string}
+    Snapshot:
+      type: object
+      required: [id, prefix, age_s, ttl_s, owner, memory_bytes, keeps_old_data, nodes]
+      properties:
+        id: {type: [string, 'null'], description: 'The ID for reads and for the release. Null if the caller may not see it, or if a node of release 0.6.0 took the snapshot'}
+        prefix: {type: string, description: Bytes that are not UTF-8 are replaced}
+        age_s: {type: number}
+        ttl_s: {type: number}
+        owner: {type: [string, 'null'], description: 'The name of the token that took it. Null without a token, or if the caller may not see it'}
+        memory_bytes: {type: integer, description: 'On all nodes that answered. Memory that snapshots share counts for each of them'}
+        keeps_old_data: {type: boolean, description: 'One of its shards has been written since, so a compaction may not free all space. With `shard`, only that shard counts'}
+        nodes: {type: array, description: 'The nodes that hold a part of it. It ends if one of them stops', items: {$ref: '#/components/schemas/Id'}}
+    UnansweredNodes:
+      type: array
+      description: Nodes that are down, or that run a release before 0.7.0. Snapshots that only they hold are left out
+      items:
+        type: object
+        required: [node, detail]
+        properties:
+          node: {$ref: '#/components/schemas/Id'}
+          detail: {type: string}
     Token:
       type: object
       required: [name, role, prefix]

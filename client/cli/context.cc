@@ -262,7 +262,7 @@ void DefineCli(CLI::App& app, Context& context) {
                   {AddImportCommand, AddExportCommand, AddBackupCommand, AddRestoreCommand});
   AddCommandGroup(app, context, "Cluster",
                   {AddClusterCommands, AddDiskCommands, AddShardCommands, AddCheckCommand,
-                   AddCompactCommand, AddTokenCommand, AddUpgradeCommand});
+                   AddCompactCommand, AddSnapshotCommands, AddTokenCommand, AddUpgradeCommand});
   AddCommandGroup(app, context, "Rebalancing", {AddMoveCommands, AddPlanCommands, AddLogCommand});
   AddCommandGroup(app, context, "Tools",
                   {AddDevCommand, AddDemoCommand, AddBenchCommand, AddDebugCommand,

@@ -143,6 +143,7 @@ void AddLogCommand(CLI::App& app, Context& context);
 void AddCheckCommand(CLI::App& app, Context& context);
 void AddUpgradeCommand(CLI::App& app, Context& context);
 void AddCompactCommand(CLI::App& app, Context& context);
+void AddSnapshotCommands(CLI::App& app, Context& context);
 void AddDevCommand(CLI::App& app, Context& context);
 void AddDemoCommand(CLI::App& app, Context& context);
 void AddBenchCommand(CLI::App& app, Context& context);

@@ -157,6 +157,15 @@ struct NodeProfile {
   DECREE_FIELDS(all_shards, millicores, has_cpu_quota)
 };
 
+// Something on a node will fail unless an operator acts. It becomes an alarm. From format level 7.
+struct NodeWarning {
+  std::string kind;
+  std::string limit;  // the name of the limit, if it is about one
+  std::string reason;
+  bool operator==(const NodeWarning&) const = default;
+  DECREE_FIELDS(kind, limit, reason)
+};
+
 struct NodeReport {
   NodeRecord node;
   std::vector<DiskReport> disks;
@@ -172,6 +181,7 @@ struct NodeReport {
   NodeVitals vitals = {};          // travels in Level5Report
   HealthReport health = {};        // travels in Level6Report
   NodeProfile profile = {};        // likewise
+  TrailingVector<NodeWarning> warnings = {};  // travel in ProfileReport
   DECREE_FIELDS(node, disks, replicas, map_version, move_share, admin_http, tokens, guarded)
 };
 

@@ -90,6 +90,27 @@ std::vector<ShardId> GroupsThatWouldStop(const ClusterView& view, const std::set
   return groups;
 }
 
+std::vector<ShardId> AvoidableAllShardsMajorities(const ClusterView& view) {
+  if (view.all_shards.empty()) return {};
+  const auto other_nodes = std::ranges::count_if(view.state->nodes(), [&](const auto& entry) {
+    const auto& [id, node] = entry;
+    return !view.all_shards.contains(id) && node.state == NodeState::kUp &&
+           std::ranges::any_of(node.disks, &DiskRecord::takes_replicas);
+  });
+  const auto votes_elsewhere = [&](const ReplicaPlace& place) {
+    return place.voter && !view.all_shards.contains(place.node);
+  };
+  std::vector<ShardId> shards;
+  for (const ShardRecord& shard : view.state->shards()) {
+    const std::vector<ReplicaPlace>& replicas = shard.entry.replicas;
+    const auto quorum = std::ranges::count_if(replicas, &ReplicaPlace::voter) / 2 + 1;
+    if (std::ranges::count_if(replicas, votes_elsewhere) < quorum && other_nodes >= quorum) {
+      shards.push_back(shard.id);
+    }
+  }
+  return shards;
+}
+
 std::string NameGroups(std::vector<ShardId> groups) {
   constexpr std::size_t kMaxNamed = 16;
   std::string text = std::erase(groups, kPlacementShard) > 0 ? "the placement group" : "";

@@ -33,6 +33,10 @@ int MarginOf(const ClusterView& view, ShardId shard, const std::set<NodeId>& sto
 // The groups that could not write without these nodes, the placement group first.
 std::vector<ShardId> GroupsThatWouldStop(const ClusterView& view, const std::set<NodeId>& stopped);
 
+// The shards that would stop without the nodes that have all_shards, although enough other nodes
+// are up to hold a majority of their voters.
+std::vector<ShardId> AvoidableAllShardsMajorities(const ClusterView& view);
+
 // "the placement group and shards 1, 4 and 12 more".
 std::string NameGroups(std::vector<ShardId> groups);
 

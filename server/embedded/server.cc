@@ -15,6 +15,7 @@
 #include "server/net/acceptor.h"
 #include "server/net/auth/guard.h"
 #include "server/net/cpu_limit.h"
+#include "server/net/http/handlers/http_snapshot.h"
 #include "server/net/http/handlers/metrics_page.h"
 #include "server/net/http/http_listener.h"
 #include "server/net/recent_log.h"
@@ -405,6 +406,9 @@ Status Server::Impl::MakeCore() {
   config.certificate_ends = [this] {
     const auto tls = guard->tls();
     return tls ? tls->valid_until_s() : 0;
+  };
+  config.snapshot_owner_name = [this](std::uint64_t owner) {
+    return guard->FindTokenName([=](const auto& hash) { return SnapshotOwnerOf(hash) == owner; });
   };
   config.guarded = guard->closed();
   config.on_tokens = [this](const std::vector<TokenEntry>& tokens) {

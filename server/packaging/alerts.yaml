@@ -54,6 +54,20 @@ groups:
         annotations:
           summary: 'A shard is close to its limit on {{ $labels.limit }}'
           action: 'Run `decree status` to see which. Reduce that load, or split to more than 64 shards.'
+      - alert: DecreeSnapshotLimit
+        expr: max by (job, limit) (decree_read_snapshot_limit_usage_ratio) >= 0.8
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Read snapshots are close to their limit on {{ $labels.limit }}'
+          action: 'Run `decree snapshot list`, and release those that are no longer needed.'
+      - alert: DecreeAllShardsMajority
+        expr: max by (job) (decree_shards_all_shards_majority) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value }} shards would stop without the nodes that have all_shards'
+          action: 'Raise replicas to more than twice the number of those nodes, or set all_shards on fewer nodes.'
       - alert: DecreeAlarm
         expr: max by (job) (decree_alarms) > 0
         labels: {severity: critical}

@@ -4,23 +4,25 @@ import ssl
 import subprocess
 
 NODE = "serverAuth,clientAuth"
+DAYS = 30  # long enough to raise no alarm
 
 
 class Authority:
-    def __init__(self, folder, name="ca"):
+    def __init__(self, folder, name="ca", days=DAYS):
         self.folder = folder
         os.makedirs(folder, exist_ok=True)
         self.cert, self.key = self.path(f"{name}.crt"), self.path(f"{name}.key")
-        self._make(name, self.cert, self.key, "-addext", "keyUsage=critical,keyCertSign")
+        self._make(name, self.cert, self.key, "-addext", "keyUsage=critical,keyCertSign", days=days)
 
     def path(self, name):
         return os.path.join(self.folder, name)
 
-    def issue(self, name, usage=NODE, names="IP:127.0.0.1,DNS:localhost"):
+    def issue(self, name, usage=NODE, names="IP:127.0.0.1,DNS:localhost", days=DAYS):
         """A certificate and its key; those that had the name before are replaced."""
         self._make(name, self.path(f"{name}.crt"), self.path(f"{name}.key"), "-CA", self.cert,
                    "-CAkey", self.key, "-addext", "basicConstraints=critical,CA:FALSE",
-                   "-addext", f"extendedKeyUsage={usage}", "-addext", f"subjectAltName={names}")
+                   "-addext", f"extendedKeyUsage={usage}", "-addext", f"subjectAltName={names}",
+                   days=days)
 
     def issue_to_client(self, name):
         self.issue(name, usage="clientAuth", names=f"DNS:{name}")
@@ -38,9 +40,10 @@ class Authority:
         return context
 
     @staticmethod
-    def _make(name, cert, key, *more):
+    def _make(name, cert, key, *more, days):
         subprocess.run(
             ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
-             "-nodes", "-days", "2", "-subj", f"/CN={name}", "-keyout", key, "-out", cert, *more],
+             "-nodes", "-days", str(days), "-subj", f"/CN={name}", "-keyout", key, "-out", cert,
+             *more],
             check=True, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
             timeout=30)

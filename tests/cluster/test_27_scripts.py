@@ -31,12 +31,14 @@ def test_json_has_the_documented_fields(cluster):
     with open(batch, "w", encoding="utf-8") as file:
         file.write('{"ops":[{"op":"put","key":"b","value":"1"}]}')
     backup = cluster.path("backup")
-    commands = {"put": ["k", "v"], "cas": ["k", "v", "w"], "get": ["k"], "scan": [],
+    snapshot = cluster.nodes[0].call("POST", "/v1/snapshots", b"").json()["id"]
+    commands = {"snapshot release": [snapshot],
+                "put": ["k", "v"], "cas": ["k", "v", "w"], "get": ["k"], "scan": [],
                 "batch": [batch], "import": [records], "export": [cluster.path("out.jsonl")],
                 "check": [], "backup": [backup], "backup verify": [backup], "restore": [backup],
                 "del": ["k"], "token new": ["app"], "token add": ["app"], "compact": [],
                 "upgrade finalize": [], "add": ["n", "1"], "touch": ["n", "--ttl", "1h"],
-                "scan --count": [], "del --prefix": ["n"]}
+                "scan --count": [], "del --prefix": ["n"], "node list": []}
     documented = _documented()
     expect(set(documented) == {*commands, "watch", "dev"}, f"{documented}")
     for command, arguments in commands.items():

@@ -27,6 +27,11 @@ SERIES = {
     # In a, one zone keeps its majority. In b the planner has corrected that.
     'decree_shards_zone_majority{job="a",instance="a1"}': "13x30",
     'decree_shards_zone_majority{job="b",instance="b1"}': "13x9 0x20",
+    # In a, snapshots are near a limit and all_shards nodes hold majorities. In b neither lasts.
+    'decree_read_snapshot_limit_usage_ratio{job="a",instance="a1",limit="count"}': "0.8x30",
+    'decree_read_snapshot_limit_usage_ratio{job="b",instance="b1",limit="count"}': "0.7x19 1 0x9",
+    'decree_shards_all_shards_majority{job="a",instance="a1"}': "8x30",
+    'decree_shards_all_shards_majority{job="b",instance="b1"}': "0x17 8x2 0x9",
     'up{job="a",instance="a2"}': "1 0x29",
     'up{job="other",instance="o2"}': "0x30",
     'process_open_fds{job="b",instance="b1"}': "99x30",
@@ -35,7 +40,8 @@ SERIES = {
     'process_max_fds{job="other",instance="o1"}': "100x30",
 }
 FIRING = [("DecreeNodeDown", "a"), ("DecreeScrapeFails", "a"), ("DecreeFilesRunOut", "b"),
-          ("DecreeNoPlacementLeader", "c"), ("DecreeClockSkew", "a"), ("DecreeClockSkew", "c")]
+          ("DecreeNoPlacementLeader", "c"), ("DecreeClockSkew", "a"), ("DecreeClockSkew", "c"),
+          ("DecreeSnapshotLimit", "a"), ("DecreeAllShardsMajority", "a")]
 
 
 def main():

@@ -39,6 +39,9 @@ def node_routes():
     service = source("server/node/control/placement/placement_service.cc")
     assert 'target.action == "inspect"' in service
     yield "GET", "/v1/admin/nodes/{id}:inspect"
+    assert 'target.collection == "snapshots"' in service
+    yield "GET", "/v1/admin/snapshots"
+    yield "DELETE", "/v1/admin/snapshots"
 
 
 def door_routes():

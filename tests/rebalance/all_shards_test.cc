@@ -1,6 +1,7 @@
 // The goal all_shards, on modelled clusters.
 #include <gmock/gmock.h>
 
+#include "rebalance/monitor/quorum.h"
 #include "rebalance/placement/zones.h"
 #include "rebalance/tools/cluster_model.h"
 #include "tests/rebalance/planner_fixture.h"
@@ -46,6 +47,25 @@ class ReaderCluster : public ClusterModel {
     return founding;
   }
 };
+
+TEST(AllShardsTest, AMajorityIsReportedOnlyIfOtherNodesCouldHoldIt) {
+  struct Case {
+    std::size_t nodes;
+    std::uint32_t replicas;
+    std::uint32_t readers;
+    std::size_t shards;
+  };
+  for (const Case& with : {Case{5, 3, 1, 0}, Case{5, 3, 2, 32}, Case{5, 3, 3, 32}, Case{4, 3, 3, 0},
+                           Case{3, 3, 2, 0}, Case{5, 5, 2, 0}, Case{3, 1, 1, 32}}) {
+    ReaderCluster cluster(std::string(with.nodes, ' '), with.replicas);
+    for (std::uint32_t node = 1; node <= with.readers; ++node) cluster.Want(node);
+    cluster.Rest();
+    const ClusterView view{.state = &cluster.truth.state,
+                           .all_shards = cluster.truth.AllShardsNodes()};
+    EXPECT_EQ(AvoidableAllShardsMajorities(view).size(), with.shards)
+        << with.readers << " of " << with.nodes << " nodes, " << with.replicas << " replicas";
+  }
+}
 
 TEST(AllShardsTest, TheNodeKeepsItsReplicasWhileTheOthersBalance) {
   ReaderCluster cluster("   ", 3);

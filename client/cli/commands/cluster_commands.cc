@@ -1,9 +1,9 @@
 // status, node list|check-stop|drain|undrain|remove
 #include <iostream>
-#include <set>
 
 #include "client/cli/commands/await_moves.h"
 #include "client/cli/commands/node_names.h"
+#include "client/cli/commands/snapshot_list.h"
 #include "client/cli/commands/who_answers.h"
 #include "client/cli/context.h"
 
@@ -141,10 +141,31 @@ std::string StateOf(const json::value& node) {
   return until > 0 && left > 0 ? state + " (" + FormatSeconds(left) + " left)" : state;
 }
 
+// Each node is asked itself, which works with every release and so during an upgrade.
+void AddVersions(Context& context, json::value& nodes) {
+  if (List(nodes, "nodes").empty()) return;
+  for (json::value& node : nodes.at("nodes").as_array()) {
+    if (!node.is_object()) continue;
+    node.get_object()["version"] = nullptr;
+    if (IsSilent(node)) continue;
+    const std::string target = "/v1/admin/nodes/" + Field(node, "id") + ":inspect";
+    // A node that has just died would take the whole timeout.
+    const auto timeout = std::min<std::chrono::milliseconds>(context.timeout(), kDefaultTimeout);
+    const auto reply = context.db().Admin("GET", target, {}, timeout);
+    if (!reply) continue;
+    boost::system::error_code ignored;
+    node.get_object()["version"] = At(json::parse(reply->body, ignored), "version");
+  }
+}
+
 int NodeList(Context& context) {
   int exit = kExitOk;
-  const auto nodes = Ask(context, "/v1/admin/nodes", &exit);
+  auto nodes = Ask(context, "/v1/admin/nodes", &exit);
   if (!nodes) return exit;
+  constexpr int kVersionColumn = 3;
+  // Scripts rely on the columns of plain output.
+  const bool with_versions = context.format() != Format::kPlain;
+  if (with_versions) AddVersions(context, *nodes);
   Table table{{"ID", "NAME", "STATE", "RPC", "HTTP", "ZONE", "REPLICAS", "LEADERS", "BYTES",
                "OPS/S", "DISKS"},
               {}};
@@ -154,13 +175,16 @@ int NodeList(Context& context) {
                           Field(node, "http"), Field(node, "zone"), Field(node, "replicas"),
                           Field(node, "leaders"), known ? FormatBytes(Number(node, "bytes")) : "-",
                           known ? Field(node, "ops_per_s") : "-", DisksOf(node, known)});
+    if (with_versions) {
+      table.rows.back().insert(table.rows.back().begin() + kVersionColumn, Field(node, "version"));
+    }
   }
+  if (with_versions) table.columns.insert(table.columns.begin() + kVersionColumn, "VERSION");
   return context.Show(*nodes, table);
 }
 
 struct NodeArgs {
-  std::string node;  // ID or name
-  std::vector<std::string> nodes;  // drain: instead of `node`
+  std::vector<std::string> nodes;  // IDs or names
   std::string time;  // drain: maintenance for so long; empty: for good
   bool wait = false;
   bool safe = false;
@@ -171,20 +195,18 @@ int DrainTogether(Context& context, const NodeArgs& args) {
     return context.Fail(Error(Errc::kInvalidArgument, "--for takes one node at a time"));
   }
   int exit = kExitOk;
-  std::set<std::uint32_t> nodes;
-  std::string names;
-  for (const std::string& name : args.nodes) {
-    const auto node = ResolveNode(context, name, &exit);
-    if (!node) return exit;
-    if (nodes.insert(*node).second) names += (names.empty() ? "" : ", ") + std::to_string(*node);
-  }
-  const json::object body{{"nodes", json::array(nodes.begin(), nodes.end())}};
-  exit = context.AdminDo("POST", "/v1/admin/nodes:drain", body, "nodes " + names + " are draining");
-  for (const std::uint32_t node : nodes) {
-    context.out.flush();
-    if (exit == kExitOk && args.wait) exit = AwaitDrain(context, node);
-  }
-  return exit;
+  const auto nodes = ResolveNodes(context, args.nodes, &exit);
+  if (!nodes) return exit;
+  const NodeChange change{"/v1/admin/nodes:drain",
+                          json::object{{"nodes", json::array(nodes->begin(), nodes->end())}},
+                          "nodes " + JoinIds(*nodes, ", ") + " are draining"};
+  return ChangeBeforeStop(context, *nodes, change, args.wait, [&] {
+    for (const std::uint32_t node : *nodes) {
+      context.out.flush();
+      if (exit == kExitOk) exit = AwaitDrain(context, node);
+    }
+    return exit;
+  });
 }
 
 int DrainNode(Context& context, const NodeArgs& args) {
@@ -195,10 +217,8 @@ int DrainNode(Context& context, const NodeArgs& args) {
   const std::string number = std::to_string(*node);
   const std::string target = "/v1/admin/nodes/" + number + ":drain";
   if (args.time.empty()) {
-    exit = context.AdminDo("POST", target, json::value(), "node " + number + " is draining");
-    if (exit != kExitOk || !args.wait) return exit;
-    context.out.flush();
-    return AwaitDrain(context, *node);
+    return ChangeBeforeStop(context, {*node}, {target, nullptr, "node " + number + " is draining"},
+                            args.wait, [&] { return AwaitDrain(context, *node); });
   }
   const auto time = DurationOf("--for", args.time);
   if (!time) return context.Fail(time.error());
@@ -206,30 +226,48 @@ int DrainNode(Context& context, const NodeArgs& args) {
   const char* const state = context.format() == Format::kPlain ? "" : " is in maintenance and";
   json::object body{{"for_s", seconds}};
   if (args.safe) body["safe"] = true;  // releases before 0.5.0 refuse the field
-  exit = context.AdminDo("POST", target, body,
-                         "node " + number + state + " gives up its leaderships for " + args.time);
-  if (exit != kExitOk || !args.wait) return exit;
-  context.out.flush();
-  return AwaitMaintenance(context, *node);
+  const std::string done = "node " + number + state + " gives up its leaderships for " + args.time;
+  return ChangeBeforeStop(context, {*node}, {target, body, done}, args.wait,
+                          [&] { return AwaitMaintenance(context, *node); });
+}
+
+// A failure at one node does not keep the others from their change. Returns the first one's status.
+int ChangeEachNode(Context& context, const NodeArgs& args, const std::string& action,
+                   const std::string& done) {
+  int exit = kExitOk;
+  const auto nodes = ResolveNodes(context, args.nodes, &exit);
+  if (!nodes) return exit;
+  json::array answers;
+  for (const std::uint32_t node : *nodes) {
+    // A removed node exits, so its snapshots are looked up first.
+    const json::array snapshots = action == "remove" ? SnapshotsOn(context, {node}) : json::array();
+    const std::string name = "node " + std::to_string(node);
+    int status = kExitOk;
+    auto answer = context.Admin("POST", "/v1/admin/nodes/" + std::to_string(node) + ":" + action,
+                                {}, &status);
+    if (exit == kExitOk) exit = status;
+    if (!answer) continue;
+    AddSnapshots(*answer, snapshots);
+    if (context.json_wanted() && args.nodes.size() > 1) {
+      answers.push_back(*answer);
+    } else {
+      const bool draining = At(*answer, "draining") == true;
+      context.ShowDone(*answer, name + " " + (draining ? "is still draining" : done));
+    }
+    WarnOfSnapshots(context, snapshots, "removing " + name + " ends");
+  }
+  if (!answers.empty()) context.Show(json::object{{"results", answers}}, {});
+  return exit;
 }
 
 void AddNodeAction(CLI::App* group, Context& context, const std::string& action,
                    const std::string& help, const std::string& done) {
   auto args = std::make_shared<NodeArgs>();
   auto* command = group->add_subcommand(action, help);
-  command->add_option("NODE", args->node, "Node ID or name, as shown by `decree node list`.")
+  command->add_option("NODE", args->nodes, "Node IDs or names, as shown by `decree node list`.")
       ->required();
   command->callback([&context, args, action, done] {
-    context.run = [args, action, done](Context& c) {
-      int exit = kExitOk;
-      const auto node = ResolveNode(c, args->node, &exit);
-      if (!node) return exit;
-      const std::string number = std::to_string(*node);
-      const auto answer = c.Admin("POST", "/v1/admin/nodes/" + number + ":" + action, {}, &exit);
-      if (!answer) return exit;
-      const bool draining = At(*answer, "draining") == true;
-      return c.ShowDone(*answer, "node " + number + " " + (draining ? "is still draining" : done));
-    };
+    context.run = [=](Context& c) { return ChangeEachNode(c, *args, action, done); };
   });
 }
 
@@ -253,17 +291,18 @@ void AddDrain(CLI::App* group, Context& context) {
       [&context, args] { context.run = [args](Context& c) { return DrainNode(c, *args); }; });
 }
 
-int CheckStop(Context& context, const std::vector<std::string>& nodes) {
+int CheckStop(Context& context, const std::vector<std::string>& names) {
   int exit = kExitOk;
-  std::string ids;
-  for (const std::string& name : nodes) {
-    const auto node = ResolveNode(context, name, &exit);
-    if (!node) return exit;
-    ids += (ids.empty() ? "" : ",") + std::to_string(*node);
-  }
-  const auto verdict = context.AdminGet("/v1/admin/nodes:check-stop?nodes=" + ids, &exit);
+  const auto nodes = ResolveNodes(context, names, &exit);
+  if (!nodes) return exit;
+  // First, because it may take a moment, and the verdict must be recent.
+  const json::array snapshots = SnapshotsOn(context, *nodes);
+  auto verdict =
+      context.AdminGet("/v1/admin/nodes:check-stop?nodes=" + JoinIds(*nodes, ","), &exit);
   if (!verdict) return exit;
+  AddSnapshots(*verdict, snapshots);
   context.ShowDone(*verdict, Field(*verdict, "reason"));
+  WarnOfStop(context, *nodes, snapshots);
   return At(*verdict, "safe") == true ? kExitOk : kExitError;
 }
 
@@ -287,9 +326,9 @@ void AddClusterCommands(CLI::App& app, Context& context) {
   node->add_subcommand("list", "List all nodes.")->callback([&context] { context.run = NodeList; });
   AddCheckStop(node, context);
   AddDrain(node, context);
-  AddNodeAction(node, context, "undrain", "Allow a node to receive replicas again.",
+  AddNodeAction(node, context, "undrain", "Allow nodes to receive replicas again.",
                 "takes replicas again");
-  AddNodeAction(node, context, "remove", "Remove a node from the cluster permanently.",
+  AddNodeAction(node, context, "remove", "Remove nodes from the cluster permanently.",
                 "is being removed");
 }
 

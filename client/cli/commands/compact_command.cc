@@ -4,6 +4,7 @@
 #include <iostream>
 #include <thread>
 
+#include "client/cli/commands/snapshot_list.h"
 #include "client/cli/context.h"
 #include "client/cli/interrupt.h"
 #include "client/cli/progress.h"
@@ -113,7 +114,13 @@ int RunCompact(Context& context, const std::string& shard) {
                               "run the command again to follow its progress");
     }
     if (!finished) return context.Fail(finished.error());
-    if (*finished) return PrintCompaction(context, compaction);
+    if (!*finished) continue;
+    const json::array snapshots = SnapshotsWithOldData(context, shard);
+    AddSnapshots(compaction, snapshots);
+    const int exit = PrintCompaction(context, compaction);
+    WarnOfSnapshots(context, snapshots,
+                    "the space of deleted and overwritten data is still needed by");
+    return exit;
   }
   return context.FailWith(kExitError, "the placement leader changed during every attempt",
                           "check `decree status`, then run the command again");

@@ -4,6 +4,7 @@
 
 #include "client/cli/commands/await_moves.h"
 #include "client/cli/commands/node_names.h"
+#include "client/cli/commands/snapshot_list.h"
 #include "client/cli/context.h"
 
 namespace decree::cli {
@@ -61,12 +62,13 @@ int ChangeDisk(Context& context, const DiskArgs& args, const std::string& action
   const std::string id = std::to_string(*node);
   const auto disk = ResolveDisk(context, id, args.disk, &exit);
   if (!disk) return exit;
-  exit = context.AdminDo("POST", "/v1/admin/nodes/" + id + ":" + action + "-disk",
-                         json::object{{"disk", *disk}},
-                         "disk " + std::to_string(*disk) + " of node " + id + " " + done);
-  if (exit != kExitOk || !args.wait) return exit;
-  context.out.flush();
-  return AwaitDrain(context, *node, disk);
+  const NodeChange change{.target = "/v1/admin/nodes/" + id + ":" + action + "-disk",
+                          .body = json::object{{"disk", *disk}},
+                          .done = "disk " + std::to_string(*disk) + " of node " + id + " " + done};
+  if (action == "undrain") return context.AdminDo("POST", change.target, change.body, change.done);
+  // The last step of retiring a disk is a restart, which ends the snapshots on all of its disks.
+  return ChangeBeforeStop(context, {*node}, change, args.wait,
+                          [&] { return AwaitDrain(context, *node, disk); });
 }
 
 }  // namespace

@@ -52,4 +52,21 @@ std::optional<std::uint32_t> ResolveNode(Context& context, const std::string& no
   return std::nullopt;
 }
 
+std::optional<NodeIds> ResolveNodes(Context& context, const std::vector<std::string>& names,
+                                    int* exit) {
+  NodeIds nodes;
+  for (const std::string& name : names) {
+    const auto node = ResolveNode(context, name, exit);
+    if (!node) return std::nullopt;
+    if (std::ranges::count(nodes, *node) == 0) nodes.push_back(*node);
+  }
+  return nodes;
+}
+
+std::string JoinIds(const NodeIds& nodes, const char* between) {
+  std::string ids;
+  for (const std::uint32_t node : nodes) ids += (ids.empty() ? "" : between) + std::to_string(node);
+  return ids;
+}
+
 }  // namespace decree::cli

@@ -195,6 +195,7 @@ std::optional<HttpResponse> Refusal(Guard& guard, const Visitor& visitor, HttpRe
   if (!access.prefix.empty() && !IsData(path)) return ForbiddenResponse(WholeStoreOnly());
   request.only_prefix = access.prefix;
   request.read_only = access.role < Role::kWrite;
+  request.below_admin = access.role < Role::kAdmin;
   return std::nullopt;
 }
 

@@ -1,5 +1,6 @@
 #include "server/net/auth/guard.h"
 
+#include <algorithm>
 #include <fstream>
 #include <utility>
 
@@ -117,6 +118,16 @@ std::optional<Access> Guard::With(const TokenHash& token) const {
   for (const auto& [hash, access] : tokens_) found = SameHash(hash, token) ? &access : found;
   if (found != nullptr) return *found;
   return of_cluster_ ? std::optional(Access{}) : std::nullopt;
+}
+
+std::string Guard::FindTokenName(const std::function<bool(const TokenHash&)>& matches) const {
+  const std::lock_guard lock(mutex_);
+  for (const TokenEntry& entry : of_file_) {
+    if (matches(entry.hash)) return entry.name;
+  }
+  if (!of_cluster_) return {};
+  const auto found = std::ranges::find_if(*of_cluster_, matches, &TokenEntry::hash);
+  return found == of_cluster_->end() ? std::string() : found->name;
 }
 
 bool Guard::StillAdmits(Pass& pass) const {

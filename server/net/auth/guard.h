@@ -3,6 +3,7 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -71,6 +72,8 @@ class Guard {
   // Of whoever shows a token. Role kNone: it is unknown. Nullopt: so far, but this node has yet to
   // hear which ones the cluster has.
   std::optional<Access> With(const TokenHash& token) const;
+  // The name of a token whose hash matches, preferring those of the file. Empty: there is none.
+  std::string FindTokenName(const std::function<bool(const TokenHash&)>& matches) const;
   // False: his token is unknown by now, or has another prefix.
   bool StillAdmits(Pass& pass) const;
   // Notes that an unknown token was shown. False: so many were, from that address, that the next

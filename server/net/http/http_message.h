@@ -41,6 +41,7 @@ struct HttpRequest {
   bool keep_alive = true;
   bool http10 = false;
   bool read_only = false;       // the credentials allow no write; the batch handler enforces it
+  bool below_admin = false;     // the credentials have a lower role than admin
   bool accepts_events = false;  // Accept names text/event-stream
   std::string warnings = {};    // Warning header lines for the response
   std::string content_encoding = {};  // unless it is "identity"

@@ -159,6 +159,13 @@ void Add(Text& text, const node::ReadSnapshotFigures& figures) {
   text.Family("decree_read_snapshot_memory_bytes", "gauge",
               "Recent writes that they keep in memory.");
   text.Sample("decree_read_snapshot_memory_bytes", std::to_string(figures.pinned_bytes));
+  text.Family("decree_read_snapshot_limit_usage_ratio", "gauge",
+              "Fraction of one of this node's limits on snapshots that they use.");
+  for (std::size_t i = 0; i < figures.limits.size(); ++i) {
+    const std::string name = node::kSnapshotLimits.at(i);
+    text.Sample("decree_read_snapshot_limit_usage_ratio{limit=\"" + name + "\"}",
+                FormatDecimal(static_cast<double>(figures.limits.at(i)) / 100, 2));
+  }
   text.Family("decree_read_snapshot_pauses_total", "counter",
               "Times that leaders on this node paused writes for a read snapshot or a backup.");
   text.Sample("decree_read_snapshot_pauses_total", std::to_string(figures.pauses));
@@ -308,6 +315,9 @@ void Add(Text& text, const node::NodeFigures::Placement& placement) {
   text.Gauge("decree_shards_zone_majority",
              "Shards, with the placement group, in which one zone holds most voters needlessly.",
              cluster.shards_zone_majority);
+  text.Gauge("decree_shards_all_shards_majority",
+             "Shards in which nodes with all_shards hold most voters, although others could.",
+             cluster.shards_all_shards_majority);
   text.Gauge("decree_nodes_unhealthy", "Nodes that are slow, unsteady or on probation.",
              cluster.nodes_unhealthy);
   text.Family("decree_failures_tolerated", "gauge",

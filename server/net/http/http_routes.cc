@@ -413,6 +413,7 @@ void HttpRoutes::Admin(std::size_t worker, HttpRequest& request, const Target& t
   admin.once = std::move(*once);
   admin.method = request.verb == Verb::kHead ? "GET" : request.method;
   admin.target = WithoutParameter(target, "timeout");
+  if (request.below_admin) LimitSnapshotList(request.token, &admin.target);
   admin.body = WithoutByteOrderMark(request.body);
   Executor& home = runtime_.executor(worker);
   door_.Admin(std::move(admin), *timeout,

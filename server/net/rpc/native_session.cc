@@ -208,6 +208,11 @@ Status NativeSession::Admit(RpcRequest& request) {
     if (take) take->owner = SnapshotOwnerOf(token_);
     if (take) request.body = Encode(*take);
   }
+  if (request.method == Method::kAdmin && access_->role < Role::kAdmin) {
+    Result<AdminRequest> admin = DecodeRequest<Method::kAdmin>(request);
+    if (admin) LimitSnapshotList(token_, &admin->target);
+    if (admin) request.body = Encode(*admin);
+  }
   return unless(WhyNot(*access_, request));
 }
 

@@ -59,6 +59,34 @@ void AddLimitAlarms(const AdminView& view, json::array& alarms) {
   }
 }
 
+void AddNodeWarnings(const AdminView& view, json::array& alarms) {
+  for (const auto& [node, heard] : view.leader.heard()) {
+    if (!view.leader.Alive(node)) continue;
+    for (const rebalance::NodeWarning& warning : heard.report.warnings) {
+      AddNodeAlarm(alarms, warning.kind.c_str(), node, warning.reason);
+      if (!warning.limit.empty()) alarms.back().as_object()["limit"] = warning.limit;
+    }
+  }
+}
+
+void AddAllShardsAlarms(const AdminView& view, json::array& alarms) {
+  for (const auto& [node, reason] : rebalance::UnmetAllShards(view.cluster())) {
+    AddNodeAlarm(alarms, "all_shards_unmet", node, DisplayText(reason));
+  }
+  const std::vector<ShardId> shards = rebalance::AvoidableAllShardsMajorities(view.cluster());
+  if (shards.empty()) return;
+  std::string nodes;
+  for (const NodeId node : view.cluster().all_shards) {
+    nodes += (nodes.empty() ? "node " : ", node ") + ToString(node);
+  }
+  AddNodeAlarm(alarms, "all_shards_majority", {},
+               "nodes with all_shards (" + nodes + ") hold most voters of " +
+                   rebalance::NameGroups(shards) +
+                   ", which would stop without them; raise replicas to more than twice their "
+                   "number, or set all_shards on fewer nodes",
+               shards.front());
+}
+
 void AddMoveAlarms(const AdminView& view, json::array& alarms) {
   const auto add = [&](const rebalance::MoveRecord& move, const std::string& reason) {
     alarms.push_back({{"shard", ShardNumber(move.shard)},
@@ -208,10 +236,9 @@ json::array AlarmsJson(const AdminView& view) {
   for (const auto& [zone, shards] : rebalance::AvoidableZoneMajorities(view.state)) {
     AddNodeAlarm(alarms, "zone_majority", {}, ZoneMajorityReason(zone, shards));
   }
-  for (const auto& [node, reason] : rebalance::UnmetAllShards(view.cluster())) {
-    AddNodeAlarm(alarms, "all_shards_unmet", node, DisplayText(reason));
-  }
+  AddAllShardsAlarms(view, alarms);
   AddLimitAlarms(view, alarms);
+  AddNodeWarnings(view, alarms);
   return alarms;
 }
 

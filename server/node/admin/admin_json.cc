@@ -263,6 +263,8 @@ ClusterCounts CountCluster(const AdminView& view) {
   for (const auto& [zone, shards] : rebalance::AvoidableZoneMajorities(view.state)) {
     counts.shards_zone_majority += shards.size();
   }
+  counts.shards_all_shards_majority =
+      rebalance::AvoidableAllShardsMajorities(view.cluster()).size();
   for (const auto& [id, node] : view.state.nodes()) {
     if (node.state == NodeState::kRemoved) continue;
     ++counts.nodes_total;

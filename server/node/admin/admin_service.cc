@@ -168,11 +168,15 @@ void AdminService::Handle(AdminRequest request, std::function<void(AdminResponse
 }
 
 // A zone majority has a metric of its own, since it is usually being corrected and should not page.
-// So do the limits of shards, whose alarms are early warnings.
+// So do the other early warnings.
 std::size_t AdminService::CountAlarms() const {
+  static constexpr std::array kEarlyWarnings = {"zone_majority", "all_shards_majority",
+                                                "shard_limit", "snapshot_limit",
+                                                "certificate_expiry"};
   const auto pages = [](const json::value& alarm) {
     const json::value* kind = alarm.get_object().if_contains("kind");
-    return kind == nullptr || (*kind != "zone_majority" && *kind != "shard_limit");
+    return kind == nullptr ||
+           std::ranges::none_of(kEarlyWarnings, [kind](const char* name) { return *kind == name; });
   };
   return static_cast<std::size_t>(std::ranges::count_if(AlarmsJson(impl_->View()), pages));
 }

@@ -83,6 +83,8 @@ struct NodeConfig {
   std::function<void(const std::string&, bool before_start)> on_removed;
   // The tokens of the cluster, once this node knows who it is and whenever they change: worker 0.
   std::function<void(const std::vector<TokenEntry>&)> on_tokens;
+  // The name of the token that owns a read snapshot, or empty. Any thread; may be unset.
+  std::function<std::string(std::uint64_t owner)> snapshot_owner_name;
   std::function<std::int64_t()> certificate_ends;  // NodeDoor::CertificateEnds; may be unset
   std::function<CpuLimit()> cpu_limit;             // reads files; may be unset
   bool guarded = false;     // its doors ask who comes; told to those who change tokens

@@ -1,6 +1,7 @@
 // What a node counts of itself, for /metrics: as of its last report, half a second old at most.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -102,6 +103,7 @@ struct ClusterCounts {
   std::size_t replicas_stale = 0;         // on disks that were restored from old snapshots
   std::size_t nodes_unhealthy = 0;        // slow or unsteady
   int failures_tolerated = 0;             // the least margin of any group; -1: one cannot write
+  std::size_t shards_all_shards_majority = 0;  // see AvoidableAllShardsMajorities
 };
 
 struct MoveCounts {
@@ -113,12 +115,18 @@ struct MoveCounts {
   Histogram pauses;     // how long writes waited for a switch
 };
 
+// A node's limits on read snapshots, as metrics and alarms name them.
+inline constexpr std::array kSnapshotLimits = {"count", "count_per_token", "memory",
+                                               "memory_per_token"};
+using SnapshotLimitPercents = std::array<std::uint64_t, kSnapshotLimits.size()>;
+
 struct ReadSnapshotFigures {
   std::uint64_t snapshots = 0;
   Duration oldest_age{};
   std::uint64_t pinned_bytes = 0;
   std::uint64_t pauses = 0;
   Duration paused{};
+  SnapshotLimitPercents limits = {};
 };
 
 struct NodeFigures {

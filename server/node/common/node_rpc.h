@@ -130,9 +130,15 @@ struct ReportChanges {
   std::vector<ReplicaKey> removed;
   DECREE_FIELDS(id, base, report, removed)
 };
+struct ProfileReport {
+  rebalance::NodeProfile node;
+  TrailingVector<rebalance::NodeWarning> warnings = {};  // from level 7
+  bool operator==(const ProfileReport&) const = default;
+  DECREE_FIELDS(node, warnings)
+};
 struct Level6Report {
   rebalance::HealthReport health;
-  Trailing<rebalance::NodeProfile> profile = {};
+  Trailing<ProfileReport> profile = {};
   bool operator==(const Level6Report&) const = default;
   DECREE_FIELDS(health, profile)
 };

@@ -17,10 +17,12 @@ constexpr Duration kCountInterval = 1s;
 
 Duration TtlOf(const SnapshotLease& lease) { return milliseconds(lease.ttl_ms); }
 
+bool IsOutdated(const PinnedView& view) { return view.rows->version() != view.rows_version; }
+
 // Without later writes a view costs no space, and a full disk still serves reads.
 bool HoldsNeededSpace(const PinnedViews::value_type& entry) {
   const PinnedView& view = *entry.second;
-  return view.rows->DiskFull() && view.rows->version() != view.rows_version;
+  return view.rows->DiskFull() && IsOutdated(view);
 }
 
 std::uint64_t BytesOf(const std::set<const PinnedViews*>& sets) {
@@ -219,7 +221,45 @@ ReadSnapshotFigures ReadSnapshotTable::Figures(Instant now) const {
   for (const auto& [number, entry] : snapshots_) {
     figures.oldest_age = std::max(figures.oldest_age, now - entry.taken);
   }
+  if (!snapshots_.empty()) figures.limits = UsageOfLimits();
   return figures;
+}
+
+SnapshotLimitPercents ReadSnapshotTable::UsageOfLimits() const {
+  std::uint64_t count = 0;
+  std::map<std::uint64_t, std::uint64_t> count_by_owner;
+  for (const auto& [number, entry] : snapshots_) {
+    if (entry.lease.for_backup) continue;
+    ++count;
+    if (entry.lease.owner != 0) ++count_by_owner[entry.lease.owner];
+  }
+  const auto highest = [](const auto& by_owner) {
+    std::uint64_t most = 0;
+    for (const auto& [owner, used] : by_owner) most = std::max(most, used);
+    return most;
+  };
+  const auto percent = [](std::uint64_t used, std::uint64_t limit) {
+    return 100 * used / std::max<std::uint64_t>(limit, 1);
+  };
+  return {percent(count, kMaxReadSnapshots),
+          percent(highest(count_by_owner), kMaxReadSnapshots / 4), percent(bytes_, memory_limit_),
+          percent(highest(bytes_by_owner_), memory_limit_ / 2)};
+}
+
+std::vector<HeldSnapshot> ReadSnapshotTable::List(std::optional<ShardId> shard, Instant now) const {
+  const auto is_outdated = [shard](const PinnedViews::value_type& view) {
+    return (!shard || view.first == *shard) && IsOutdated(*view.second);
+  };
+  std::vector<HeldSnapshot> held;
+  const std::lock_guard lock(mutex_);
+  for (const auto& [number, entry] : snapshots_) {
+    if (entry.lease.for_backup || now >= entry.expires) continue;
+    if (shard && !entry.views->contains(*shard)) continue;
+    const Duration age = std::max(now - entry.taken, Duration::zero());
+    held.push_back({entry.lease, static_cast<std::uint64_t>(age / 1ms),
+                    BytesOf({entry.views.get()}), std::ranges::any_of(*entry.views, is_outdated)});
+  }
+  return held;
 }
 
 }  // namespace decree::node

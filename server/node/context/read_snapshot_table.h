@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -28,7 +29,18 @@ struct SnapshotLease {
   std::uint64_t ttl_ms = 0;
   bool for_backup = false;
   std::vector<NodeId> holders;
+  std::string id = {};  // travels in ReadSnapshotStep::ids; empty if release 0.6.0 took it
   DECREE_FIELDS(number, prefix, owner, ttl_ms, for_backup, holders)
+};
+
+// One node's part of a snapshot, for operators.
+struct HeldSnapshot {
+  SnapshotLease lease;
+  std::uint64_t age_ms = 0;
+  std::uint64_t memory_bytes = 0;  // also what it shares with other snapshots
+  bool keeps_old_data = false;     // a shard has been written since
+  std::string owner_name = {};     // empty: this node knows no such token
+  DECREE_FIELDS(lease, lease.id, age_ms, memory_bytes, keeps_old_data, owner_name)
 };
 
 class ReadSnapshotTable {
@@ -61,6 +73,8 @@ class ReadSnapshotTable {
   bool empty() const;
   void CountPause(Duration length);
   ReadSnapshotFigures Figures(Instant now) const;
+  // Without those of backups. With `shard`, only those that read it here.
+  std::vector<HeldSnapshot> List(std::optional<ShardId> shard, Instant now) const;
 
  private:
   struct Entry {
@@ -79,6 +93,7 @@ class ReadSnapshotTable {
   Entry* FindAndRenew(std::uint64_t number, Instant now);
   Status CheckLimits(const SnapshotLease& lease);
   void CountMemory();
+  SnapshotLimitPercents UsageOfLimits() const;
 
   std::uint64_t memory_limit_ = 0;
   mutable std::mutex mutex_;

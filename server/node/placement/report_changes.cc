@@ -86,7 +86,9 @@ Level3Report ToLevel3(const ReportChanges& changes, FormatLevel level) {
   if (level >= kFormatLevel4) report.level4->limits = changes.report.limits;
   if (level >= kFormatLevel5) report.level4->level5->node = changes.report.vitals;
   if (level >= kFormatLevel6)
-    *report.level4->level5->level6 = {changes.report.health, {changes.report.profile}};
+    *report.level4->level5->level6 = {changes.report.health, {{changes.report.profile}}};
+  if (level >= kFormatLevel7)
+    report.level4->level5->level6->profile->warnings = changes.report.warnings;
   return report;
 }
 
@@ -99,7 +101,8 @@ ReportChanges FromLevel3(Level3Report report) {
   Level5Report& level5 = *report.level4->level5;
   node.vitals = std::move(level5.node);
   node.health = std::move(level5.level6->health);
-  node.profile = *level5.level6->profile;
+  node.profile = level5.level6->profile->node;
+  node.warnings = std::move(level5.level6->profile->warnings);
   level5.replicas.resize(node.replicas.size());
   report.replica_splits.resize(node.replicas.size());
   for (std::size_t i = 0; i < node.replicas.size(); ++i) {

@@ -72,27 +72,34 @@ ReadSnapshotAttempt::Steps ReadSnapshotAttempt::ForLeaders(Kind kind) const {
 // `next` gets as many answers as each step asks for, also from a node that did not respond.
 void ReadSnapshotAttempt::Send(Steps steps, Next next) {
   DECREE_CHECK(!steps.empty());
-  const auto round = std::make_shared<std::pair<Steps, Answers>>(std::move(steps), Answers());
-  for (const auto& [node, step] : round->first) {
-    asked_.insert(node);
-    const std::uint64_t timeout_ms = step.limit_ms + kTransitAllowance / 1ms;
-    auto answered = [this, self = shared_from_this(), round, node = node,
-                     next](const RpcResponse& response) {
-      if (!done_) return;
-      auto& [sent, answers] = *round;
-      const std::size_t expected = AnswersTo(sent.at(node));
-      auto result = DecodeResponse<Method::kReadSnapshotStep>(response);
-      if (response.code == Errc::kOk && result && result->answers.size() == expected) {
-        answers[node] = std::move(result->answers);
-        outcome_.rest = std::max<Duration>(outcome_.rest, milliseconds(result->rest_ms));
-      } else {
-        answers[node].assign(expected, {.detail = "node " + ToString(node) + " does not respond"});
-      }
-      if (answers.size() == sent.size()) (this->*next)(sent, answers);
-    };
-    courier_.Call(node, MakeCall<Method::kReadSnapshotStep>({}, timeout_ms, step),
-                  std::move(answered));
-  }
+  const auto round = std::make_shared<Round>(std::move(steps), Answers());
+  for (const auto& [node, step] : round->first) Ask(node, round, next);
+}
+
+void ReadSnapshotAttempt::Ask(NodeId node, const std::shared_ptr<Round>& round, Next next) {
+  asked_.insert(node);
+  auto answered = [this, self = shared_from_this(), round, node,
+                   next](const RpcResponse& response) {
+    if (!done_) return;
+    auto& [sent, answers] = *round;
+    if (response.code == Errc::kInvalidArgument && !sent.at(node).ids.empty()) {
+      sent.at(node).ids.clear();  // the node runs release 0.6.0
+      return Ask(node, round, next);
+    }
+    const std::size_t expected = AnswersTo(sent.at(node));
+    auto result = DecodeResponse<Method::kReadSnapshotStep>(response);
+    if (response.code == Errc::kOk && result && result->answers.size() == expected) {
+      answers[node] = std::move(result->answers);
+      outcome_.rest = std::max<Duration>(outcome_.rest, milliseconds(result->rest_ms));
+    } else {
+      answers[node].assign(expected, {.detail = "node " + ToString(node) + " does not respond"});
+    }
+    if (answers.size() == sent.size()) (this->*next)(sent, answers);
+  };
+  const ReadSnapshotStep& step = round->first.at(node);
+  const std::uint64_t timeout_ms = step.limit_ms + kTransitAllowance / 1ms;
+  courier_.Call(node, MakeCall<Method::kReadSnapshotStep>({}, timeout_ms, step),
+                std::move(answered));
 }
 
 // Otherwise it learns whom to ask next time, and aborts.
@@ -237,7 +244,11 @@ void ReadSnapshotAttempt::Keep() {
     const SnapshotLease lease{
         id.number, request.prefix, request.owner, request.ttl_ms, request.backup.has_value(),
         id.Nodes()};
-    for (const NodeId holder : lease.holders) steps.at(holder).leases.push_back(lease);
+    const std::string text = id.ToText();
+    for (const NodeId holder : lease.holders) {
+      steps.at(holder).leases.push_back(lease);
+      steps.at(holder).ids.push_back(text);
+    }
     outcome_.snapshots.emplace_back(std::move(id));
   }
   // A node that holds nothing need not answer.

@@ -49,8 +49,10 @@ class ReadSnapshotAttempt : public std::enable_shared_from_this<ReadSnapshotAtte
   using Steps = std::map<NodeId, ReadSnapshotStep>;
   using Answers = std::map<NodeId, std::vector<StepAnswer>>;
   using Next = void (ReadSnapshotAttempt::*)(const Steps&, const Answers&);
+  using Round = std::pair<Steps, Answers>;
 
   void Send(Steps steps, Next next);
+  void Ask(NodeId node, const std::shared_ptr<Round>& round, Next next);
   Steps ForLeaders(Kind kind) const;
   ReadSnapshotStep NewStep(Kind kind) const;
   bool AllLeadersAnswered(const Steps& steps, const Answers& answers);

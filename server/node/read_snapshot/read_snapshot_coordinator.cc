@@ -72,6 +72,7 @@ void ReadSnapshotCoordinator::TakeOfOneShard(ViewPinner& pinner, const TakeReadS
     id.ranges.Learn({pinner.context().key().shard, pinner.context().depth()});
     for (const ShardAtDepth shard : id.ranges.All()) id.SetHolder(shard.id, worker_.node());
     lease.number = id.number;
+    lease.id = id.ToText();
     const Instant now = worker_.executor().Now();
     node_.read_snapshots.Pin(id.number, pinner.Pin(), nullptr, now);
     const Status kept = node_.read_snapshots.Keep(id.number, {lease}, now).front();

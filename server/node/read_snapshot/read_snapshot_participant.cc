@@ -119,6 +119,7 @@ void ReadSnapshotParticipant::Handle(const ReadSnapshotStep& step, RpcReply repl
   if (worker_.closed()) return reply({Errc::kUnavailable, "this node is stopping"});
   if (step.kind == Kind::kDrain) return Drain(step, std::move(reply));
   if (step.kind == Kind::kKeep) return Keep(step, reply);
+  if (step.kind == Kind::kList) return List(step, reply);
   if (step.kind != Kind::kRenew) return StartRound(step, std::move(reply));
   for (const SnapshotLease& lease : step.leases) {
     node_.read_snapshots.Renew(lease.number, worker_.executor().Now());
@@ -177,11 +178,26 @@ void ReadSnapshotParticipant::Keep(const ReadSnapshotStep& step, const RpcReply&
   EndPause(step.attempt);
   ReadSnapshotStepResult result;
   const Instant now = worker_.executor().Now();
-  for (const Status& kept : node_.read_snapshots.Keep(step.attempt, step.leases, now)) {
+  std::vector<SnapshotLease> leases = step.leases;
+  for (std::size_t i = 0; i < std::min(leases.size(), step.ids.size()); ++i) {
+    leases[i].id = step.ids[i];
+  }
+  for (const Status& kept : node_.read_snapshots.Keep(step.attempt, leases, now)) {
     result.answers.push_back(kept ? StepAnswer{Errc::kOk}
                                   : StepAnswer{kept.error().code(), kept.error().detail()});
   }
   reply({.body = Encode(result)});
+}
+
+void ReadSnapshotParticipant::List(const ReadSnapshotStep& step, const RpcReply& reply) {
+  std::optional<ShardId> shard;
+  if (!step.shards.empty()) shard = step.shards.front().shard;
+  std::vector<HeldSnapshot> held = node_.read_snapshots.List(shard, worker_.executor().Now());
+  const auto& name_of = node_.config.snapshot_owner_name;
+  for (HeldSnapshot& snapshot : held) {
+    if (name_of && snapshot.lease.owner != 0) snapshot.owner_name = name_of(snapshot.lease.owner);
+  }
+  reply({.body = Encode(held)});
 }
 
 void ReadSnapshotParticipant::ScheduleMaintenance() {

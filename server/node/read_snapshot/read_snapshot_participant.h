@@ -33,6 +33,7 @@ class ReadSnapshotParticipant {
   void StartRound(const ReadSnapshotStep& step, RpcReply reply);
   void Drain(const ReadSnapshotStep& step, RpcReply reply);
   void Keep(const ReadSnapshotStep& step, const RpcReply& reply);
+  void List(const ReadSnapshotStep& step, const RpcReply& reply);
   void EndPause(std::uint64_t attempt);
   void Maintain();
 

@@ -1,5 +1,6 @@
 // The rounds in which nodes take a read snapshot of several shards. Each is one call of
-// kReadSnapshotStep per node (docs/internals/read-snapshots.md). Format level 6.
+// kReadSnapshotStep per node (docs/internals/read-snapshots.md). Format level 6. Protocol 7 adds
+// kList and `ids`, which release 0.6.0 answers with kInvalidArgument.
 #pragma once
 
 #include <cstdint>
@@ -33,7 +34,8 @@ struct ReadSnapshotStep {
     kConfirm = 4,  // ends the pause
     kKeep = 5,     // ends the attempt, also its pause; views without a lease go
     kRenew = 6,    // the leases were used
-    kMax = kRenew
+    kList = 7,     // answered with a vector of HeldSnapshot; `shards` may name one
+    kMax = kList
   };
   Kind kind = Kind::kPin;
   std::uint64_t attempt = 0;
@@ -41,7 +43,8 @@ struct ReadSnapshotStep {
   std::uint64_t limit_ms = 0;  // then the node answers; for kDrain also the length of the pause
   bool with_cuts = false;      // a pin also takes the cut for a backup
   std::vector<SnapshotLease> leases;
-  DECREE_FIELDS(kind, attempt, shards, limit_ms, with_cuts, leases)
+  TrailingVector<std::string> ids = {};  // kKeep: of the leases, for kList
+  DECREE_FIELDS(kind, attempt, shards, limit_ms, with_cuts, leases, ids)
 };
 
 // For one shard, or for one lease of kKeep.

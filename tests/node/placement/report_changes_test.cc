@@ -25,6 +25,16 @@ TEST(ReportChangesTest, OnlyWhatChangedIsSent) {
   EXPECT_EQ(changes.removed, (std::vector<ReplicaKey>{{ShardId{2}, ReplicaId{1}}}));
 }
 
+TEST(ReportChangesTest, WarningsAreSentFromLevel7) {
+  ReportChanges changes;
+  const std::string without = Encode(ToLevel3(changes, kFormatLevel6));
+  changes.report.warnings = {{"snapshot_limit", "count", "too many"}};
+  EXPECT_EQ(Encode(ToLevel3(changes, kFormatLevel6)), without);
+  const std::string bytes = Encode(ToLevel3(changes, kFormatLevel7));
+  EXPECT_EQ(FromLevel3(Decode<Level3Report>(bytes).value()).report.warnings,
+            changes.report.warnings);
+}
+
 TEST(ReportChangesTest, LostAndRepeatedReportsNeverGiveAWrongList) {
   Random random(3);
   ReportEncoder encoder(7);

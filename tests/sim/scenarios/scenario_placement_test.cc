@@ -164,7 +164,9 @@ TEST_F(PlacementScenarioTest, ANodeWithAllShardsGetsEveryVoteOrAnAlarm) {
   StartLoad();
   ASSERT_TRUE(WaitUntil(votes_everywhere, 60 * kSeconds));
   EXPECT_EQ(Get("nodes", "/nodes/3/all_shards"), true);
-  EXPECT_EQ(Get("cluster", "/alarms/0"), nullptr);
+  // Of two replicas only one votes.
+  EXPECT_TRUE(Becomes("cluster", "/alarms/0/kind", "all_shards_majority"));
+  EXPECT_EQ(Get("cluster", "/alarms/1"), nullptr);
   StopLoad();
   cluster_->node(4).disk(0).SetPressure(store::SpacePressure::kFull);
   ASSERT_TRUE(Becomes("nodes", "/nodes/3/replicas", 0));

@@ -5,6 +5,7 @@
 
 #include "kv/routing/read_snapshots.h"
 #include "server/net/http/handlers/http_kv.h"
+#include "server/node/admin/admin_snapshots.h"
 
 namespace decree::net {
 namespace {
@@ -64,6 +65,13 @@ std::uint64_t SnapshotOwnerOf(const std::optional<TokenHash>& token) {
   std::uint64_t owner = 0;
   if (token) std::memcpy(&owner, token->data(), sizeof owner);
   return owner;
+}
+
+// Of two parameters with one name the last counts, so the caller cannot override this one.
+void LimitSnapshotList(const std::optional<TokenHash>& token, std::string* target) {
+  if (!target->starts_with("/v1/admin/snapshots")) return;
+  *target += target->find('?') == std::string::npos ? '?' : '&';
+  *target += std::string(node::kSnapshotViewer) + '=' + std::to_string(SnapshotOwnerOf(token));
 }
 
 std::optional<HttpResponse> ParseSnapshotRequest(const HttpRequest& request, const Target& target,

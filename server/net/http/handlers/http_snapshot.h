@@ -21,6 +21,9 @@ bool IsSnapshotPath(std::string_view path);
 Result<std::shared_ptr<const ReadSnapshotId>> ParseSnapshot(std::string_view text);
 // What the limits per token count by; 0 without a token.
 std::uint64_t SnapshotOwnerOf(const std::optional<TokenHash>& token);
+// For a caller without the role admin: if the target of its admin request is the list of snapshots,
+// that will show only the IDs of its own. An ID lets any reader read old values, or release them.
+void LimitSnapshotList(const std::optional<TokenHash>& token, std::string* target);
 
 // Sets a take or a release, or returns the refusal. Either way the operation's `key` is the prefix.
 std::optional<HttpResponse> ParseSnapshotRequest(const HttpRequest& request, const Target& target,

@@ -8,13 +8,18 @@
 #include "kv/base/mark.h"
 #include "rebalance/placement/founding.h"
 #include "server/node/admin/admin_json.h"
+#include "server/node/admin/admin_snapshots.h"
 
 namespace decree::node {
 namespace {
 
-// The other questions are about the cluster, and for its placement leader.
+// Except for these two, requests are for the placement leader.
 bool AsksOneNode(const AdminTarget& target) {
   return target.collection == "nodes" && target.action == "inspect";
+}
+
+bool AsksAboutSnapshots(const AdminTarget& target) {
+  return target.collection == "snapshots" && target.item.empty() && target.action.empty();
 }
 
 AdminResponse OnlyGet() {
@@ -39,12 +44,16 @@ RpcResponse PlacementService::NotLeader() {
 void PlacementService::HandleAdmin(NodeId from, RpcRequest&& request, RpcReply&& reply) {
   Result<AdminRequest> admin = DecodeRequest<Method::kAdmin>(request);
   if (!admin) return reply(Malformed());
-  if (const auto target = ParseAdminTarget(admin->target); target && AsksOneNode(*target)) {
+  admin->timeout_ms = request.timeout_ms;
+  const Result<AdminTarget> target = ParseAdminTarget(admin->target);
+  if (target && AsksOneNode(*target)) {
     return Inspect(from, admin->method, *target, std::move(request), std::move(reply));
+  }
+  if (target && AsksAboutSnapshots(*target)) {
+    return HandleSnapshots(from, *admin, *target, std::move(reply));
   }
   const bool leads = node_->LeadsPlacement();
   if (!leads) return PassAdminOn(from, std::move(request), std::move(reply), false);
-  admin->timeout_ms = request.timeout_ms;
   const Instant deadline = node_->control_executor().Now() + milliseconds(request.timeout_ms);
   const auto answered = [this, from, request = std::move(request), deadline,
                          reply = std::move(reply)](const AdminResponse& answer) mutable {
@@ -82,6 +91,23 @@ void PlacementService::Inspect(NodeId from, std::string_view method, const Admin
         "cannot inspect node " + target.item + ": it is unknown or does not support inspection"));
   }
   desk_.CallNode(meant, std::move(request), std::move(reply));
+}
+
+// Any node answers, so this needs neither a placement leader nor one that is upgraded.
+void PlacementService::HandleSnapshots(NodeId from, const AdminRequest& request, AdminTarget target,
+                                       RpcReply&& reply) {
+  const auto map = maps_.map();
+  if (!map) return reply(Refusal(Errc::kBusy, "this node is starting"));
+  // Only an earlier release forwards the request, and it does not say who has asked.
+  if (from && node_->config.guarded) target.query[kSnapshotViewer] = "0";
+  const auto call = [this](NodeId to, RpcRequest sent, const RpcReply& done) {
+    if (node_->stopping) return done(Refusal(Errc::kUnavailable));
+    desk_.CallNode(to, std::move(sent), done);
+  };
+  AnswerAboutSnapshots(request, target, *map, node_->format_level, call,
+                       [self = node_->node(), reply = std::move(reply)](AdminResponse response) {
+                         reply(Success(Encode(response), self));
+                       });
 }
 
 // `unsure`: it may have been carried out.

@@ -33,6 +33,8 @@ class PlacementService {
   RpcResponse NotLeader();
   void Inspect(NodeId from, std::string_view method, const AdminTarget& target,
                RpcRequest&& request, RpcReply&& reply);
+  void HandleSnapshots(NodeId from, const AdminRequest& request, AdminTarget target,
+                       RpcReply&& reply);
   void PassAdminOn(NodeId from, RpcRequest&& request, RpcReply&& reply, bool unsure);
   void RegisterJoiner(const WithLevel<JoinRequest>& join, RpcReply&& reply);
   void AcceptReport(NodeReport report, FormatLevel used, const RpcReply& reply);

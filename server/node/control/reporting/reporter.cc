@@ -60,6 +60,7 @@ void Reporter::Collect(Instant due) {
   collection->report.admin_http = node_->config.advertise_admin_http;
   collection->report.guarded = node_->config.guarded;
   collection->report.profile = Profile();
+  collection->report.warnings = warnings_.Check(*node_);
   collection->report.split = {static_cast<std::uint32_t>(node_->workers.size()),
                               old_clients_.Recent()};
   for (const store::Disk* disk : node_->disks) {

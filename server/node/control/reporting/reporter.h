@@ -17,6 +17,7 @@
 #include "server/node/common/node_rpc.h"
 #include "server/node/control/placement/placement_link.h"
 #include "server/node/control/recovery/restore_guard.h"
+#include "server/node/control/reporting/early_warnings.h"
 #include "server/node/control/reporting/replica_survey.h"
 #include "server/node/control/reporting/slow_disk_detector.h"
 #include "server/node/control/reporting/vitals_meter.h"
@@ -87,6 +88,7 @@ class Reporter {
   NodeFigures figures_;
   std::map<Incarnation, SlowDiskDetector> slow_disks_;
   VitalsMeter vitals_;
+  EarlyWarnings warnings_;
   std::uint64_t reports_ = 0;
   CpuLimit cpu_limit_;
   std::set<Incarnation> warned_disks_;

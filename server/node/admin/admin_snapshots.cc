@@ -1,0 +1,214 @@
+#include "server/node/admin/admin_snapshots.h"
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "kv/base/check.h"
+#include "server/node/admin/admin_impl.h"
+#include "server/node/read_snapshot/read_snapshot_steps.h"
+
+namespace decree::node {
+namespace {
+
+namespace json = boost::json;
+
+struct SnapshotQuery {
+  bool releases = false;
+  std::optional<ShardId> shard;
+  std::optional<std::uint64_t> viewer;
+};
+
+// An ignored filter would make a DELETE release more than its sender meant to.
+Result<SnapshotQuery> ParseSnapshotQuery(const AdminRequest& request, const AdminTarget& target,
+                                         const ShardMap& map) {
+  SnapshotQuery query{.releases = request.method == "DELETE"};
+  if (query.releases && !request.body.empty() && request.body != "{}") {
+    return Error(Errc::kInvalidArgument, "this request has no body; it releases all snapshots");
+  }
+  for (const auto& [name, value] : target.query) {
+    const std::optional<std::uint64_t> number = ParseNumber(value);
+    if (name == kSnapshotViewer) {
+      query.viewer = number.value_or(0);
+    } else if (name != "shard" || query.releases) {
+      return Error(Errc::kInvalidArgument, "unknown parameter '" + name + "'");
+    } else if (!number) {
+      return Error(Errc::kInvalidArgument, "'" + value + "' is not a shard number");
+    } else if (*number >= kMaxShards || !map.Find({static_cast<std::uint32_t>(*number)})) {
+      return Error(Errc::kNotFound, "shard " + value + " does not exist");
+    } else {
+      query.shard = ShardId{static_cast<std::uint32_t>(*number)};
+    }
+  }
+  return query;
+}
+
+// One request: a round of calls that lists, and for a DELETE one that releases.
+class SnapshotSurvey : public std::enable_shared_from_this<SnapshotSurvey> {
+ public:
+  SnapshotSurvey(const SnapshotQuery& query, std::uint64_t timeout_ms, NodeCaller call,
+                 std::function<void(AdminResponse)> done)
+      : query_(query),
+        // A quarter of the time is left for the answer.
+        round_ms_(std::max<std::uint64_t>(timeout_ms / 8 * (query.releases ? 3 : 6), 1)),
+        call_(std::move(call)),
+        done_(std::move(done)) {}
+
+  void Start(const std::vector<NodeAddress>& nodes) {
+    ReadSnapshotStep step{.kind = ReadSnapshotStep::Kind::kList};
+    if (query_.shard) step.shards.push_back({*query_.shard});
+    pending_ = nodes.size() + 1;
+    for (const NodeAddress& address : nodes) {
+      call_(address.node, MakeCall<Method::kReadSnapshotStep>({}, round_ms_, step),
+            [self = shared_from_this(), node = address.node](const RpcResponse& response) {
+              self->AddParts(node, response);
+              self->OnListed();
+            });
+    }
+    OnListed();
+  }
+
+ private:
+  struct Snapshot {
+    HeldSnapshot whole;  // the sum of its parts
+    std::set<NodeId> nodes;
+  };
+
+  void AddParts(NodeId node, const RpcResponse& response) {
+    auto parts = Decode<std::vector<HeldSnapshot>>(response.body);
+    if (response.code != Errc::kOk || !parts) {
+      const bool old = response.code == Errc::kInvalidArgument;
+      unanswered_[node] = old ? "runs a release that cannot list snapshots" : "did not answer";
+      return;
+    }
+    for (const HeldSnapshot& part : *parts) {
+      const auto [found, is_new] = snapshots_.try_emplace(part.lease.number, Snapshot{part, {}});
+      found->second.nodes.insert(node);
+      if (is_new) continue;
+      HeldSnapshot& whole = found->second.whole;
+      whole.age_ms = std::max(whole.age_ms, part.age_ms);
+      whole.memory_bytes += part.memory_bytes;
+      whole.keeps_old_data = whole.keeps_old_data || part.keeps_old_data;
+      if (whole.lease.id.empty()) whole.lease.id = part.lease.id;
+      if (whole.owner_name.empty()) whole.owner_name = part.owner_name;
+    }
+  }
+
+  void OnListed() {
+    DECREE_CHECK(pending_ > 0);
+    if (--pending_ > 0) return;
+    for (auto& [number, snapshot] : snapshots_) {
+      for (const NodeId holder : snapshot.whole.lease.holders) {
+        if (unanswered_.contains(holder)) snapshot.nodes.insert(holder);
+      }
+    }
+    query_.releases ? ReleaseAll() : Answer(ListJson());
+  }
+
+  // A node that cannot list its snapshots can still release those that others know of.
+  void ReleaseAll() {
+    pending_ = 1;
+    for (const auto& [number, snapshot] : snapshots_) {
+      const ReleaseReadSnapshot release{number, snapshot.whole.lease.prefix};
+      for (const NodeId node : snapshot.nodes) {
+        ++pending_;
+        call_(node, MakeCall<Method::kReleaseReadSnapshot>({}, round_ms_, release),
+              [self = shared_from_this(), node](const RpcResponse& response) {
+                if (response.code != Errc::kOk) self->unanswered_[node] = "did not answer";
+                self->OnReleased();
+              });
+      }
+    }
+    OnReleased();
+  }
+
+  void OnReleased() {
+    DECREE_CHECK(pending_ > 0);
+    if (--pending_ == 0) Answer({{"released", snapshots_.size()}});
+  }
+
+  bool Reveals(const Snapshot& snapshot) const {
+    return !query_.viewer || (*query_.viewer != 0 && *query_.viewer == snapshot.whole.lease.owner);
+  }
+
+  json::object SnapshotJson(const Snapshot& snapshot) const {
+    const HeldSnapshot& whole = snapshot.whole;
+    json::value id;
+    json::value owner;
+    if (Reveals(snapshot) && !whole.lease.id.empty()) id = whole.lease.id;
+    if (Reveals(snapshot) && whole.lease.owner != 0) {
+      owner = whole.owner_name.empty() ? "(unknown token)" : whole.owner_name;
+    }
+    json::array nodes;
+    for (const NodeId node : snapshot.nodes) nodes.emplace_back(node.value);
+    return {{"id", std::move(id)},
+            {"prefix", whole.lease.prefix},
+            {"age_s", static_cast<double>(whole.age_ms) / 1000},
+            {"ttl_s", static_cast<double>(whole.lease.ttl_ms) / 1000},
+            {"owner", std::move(owner)},
+            {"memory_bytes", whole.memory_bytes},
+            {"keeps_old_data", whole.keeps_old_data},
+            {"nodes", std::move(nodes)}};
+  }
+
+  json::object ListJson() const {
+    std::vector<const Snapshot*> oldest_first;
+    oldest_first.reserve(snapshots_.size());
+    for (const auto& [number, snapshot] : snapshots_) oldest_first.push_back(&snapshot);
+    std::ranges::sort(oldest_first, std::greater(), [](const Snapshot* snapshot) {
+      return std::pair(snapshot->whole.age_ms, snapshot->whole.lease.number);
+    });
+    json::object answer{{"snapshots", json::array()}};
+    for (const Snapshot* snapshot : oldest_first) {
+      answer["snapshots"].as_array().emplace_back(SnapshotJson(*snapshot));
+      if (!Reveals(*snapshot)) {
+        answer["note"] = "to see all IDs and owners, ask an upgraded node with the role admin";
+      } else if (snapshot->whole.lease.id.empty()) {
+        answer.emplace("note", "a snapshot has no known ID if a node of release 0.6.0 took it");
+      }
+    }
+    return answer;
+  }
+
+  void Answer(json::object answer) const {
+    json::array unanswered;
+    for (const auto& [node, why] : unanswered_) {
+      unanswered.emplace_back(
+          json::object{{"node", node.value}, {"detail", "node " + ToString(node) + " " + why}});
+    }
+    answer["unanswered"] = std::move(unanswered);
+    done_(AdminOk(answer));
+  }
+
+  const SnapshotQuery query_;
+  const std::uint64_t round_ms_;
+  const NodeCaller call_;
+  const std::function<void(AdminResponse)> done_;
+  std::size_t pending_ = 0;  // calls of this round, plus one until all are sent
+  std::map<std::uint64_t, Snapshot> snapshots_;
+  std::map<NodeId, std::string> unanswered_;
+};
+
+}  // namespace
+
+void AnswerAboutSnapshots(const AdminRequest& request, const AdminTarget& target,
+                          const ShardMap& map, FormatLevel level, NodeCaller call,
+                          std::function<void(AdminResponse)> done) {
+  if (request.method != "GET" && request.method != "DELETE") {
+    AdminResponse refused = AdminProblem({405, "Method not allowed", "method_not_allowed"},
+                                         "allowed methods: GET, DELETE");
+    refused.allow = "GET, DELETE";
+    return done(std::move(refused));
+  }
+  const Result<SnapshotQuery> query = ParseSnapshotQuery(request, target, map);
+  if (!query) return done(AdminProblem(query.error().code(), query.error().detail()));
+  // Below level 6 there is no snapshot, and a node may close its connection on such a call.
+  std::make_shared<SnapshotSurvey>(*query, request.timeout_ms, std::move(call), std::move(done))
+      ->Start(level >= kFormatLevel6 ? map.nodes : std::vector<NodeAddress>());
+}
+
+}  // namespace decree::node
