@@ -17,12 +17,10 @@ bool IsPlainText(std::string_view bytes) {
   return special == 0;
 }
 
+// One search for each character is several times as fast as find_first_of.
 bool HasCsvPunctuation(std::string_view cell) {
-  unsigned char found = 0;
-  for (const char c : cell) {
-    found |= (c == '"') | (c == ',') | (c == ';') | (c == '\t') | (c == '\r') | (c == '\n');
-  }
-  return found != 0;
+  return std::ranges::any_of(std::string_view("\",;\t\r\n"),
+                             [cell](char c) { return cell.find(c) != std::string_view::npos; });
 }
 
 // Spreadsheets drop or refuse other control characters.
@@ -44,8 +42,8 @@ bool IsSignedNumber(std::string_view cell) {
 
 std::string CsvCell(std::string cell) {
   if (LooksLikeFormula(cell) && !IsSignedNumber(cell)) cell.insert(0, 1, '\'');
-  const bool plain = !HasCsvPunctuation(cell) &&
-                     !cell.starts_with(' ') && !cell.ends_with(' ') && !cell.starts_with('#');
+  const bool plain = !HasCsvPunctuation(cell) && !cell.starts_with(' ') && !cell.ends_with(' ') &&
+                     !cell.starts_with('#');
   if (plain) return cell;
   std::string quoted = "\"";
   for (const char c : cell) quoted.append(c == '"' ? 2 : 1, c);
