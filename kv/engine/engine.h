@@ -65,6 +65,9 @@ struct PrefixRange {
   bool reverse = false;
   // If set, a forward cursor may already end below this key, which has the prefix.
   std::string_view until = {};
+  // The cursor may leave a large value on the disk until LoadValue. Only for rows whose keys are at
+  // most twice as long as a client's.
+  bool defers_values = false;
 };
 
 // The least key above all keys with the prefix; empty if there is none.
@@ -83,7 +86,11 @@ class RowCursor {
   virtual bool Valid() const = 0;
   virtual void Next() = 0;
   virtual std::string_view key() const = 0;  // valid until the cursor moves
-  virtual std::string_view value() const = 0;
+  virtual std::string_view value() const = 0;  // empty while it is deferred
+  // What LoadValue would read from the disk, where values are compressed. 0: it is not deferred.
+  virtual std::size_t deferred_bytes() const { return 0; }
+  // Keeps key() valid. After a failure, the cursor must not be used.
+  virtual Status LoadValue() { return {}; }
   virtual Status status() const = 0;  // an error ends the iteration: Valid() is false
   // Whether deleted rows have ended a non-blocking iteration. A cursor that cannot tell them from a
   // disk read may say yes.

@@ -37,6 +37,8 @@ class LayerCursor final : public RowCursor {
   }
   std::string_view key() const override { return value_ ? *changed_key_ : *key_below_; }
   std::string_view value() const override { return value_ ? *value_ : below_->value(); }
+  std::size_t deferred_bytes() const override { return value_ ? 0 : below_->deferred_bytes(); }
+  Status LoadValue() override { return value_ ? Status() : below_->LoadValue(); }
   Status status() const override {
     if (gave_up_) return Errc::kBusy;
     return below_ ? below_->status() : Status();

@@ -44,6 +44,8 @@ class OwnKeysCursor final : public RowCursor {
   bool Valid() const override { return !gave_up_ && cursor_->Valid(); }
   std::string_view key() const override { return cursor_->key(); }
   std::string_view value() const override { return cursor_->value(); }
+  std::size_t deferred_bytes() const override { return cursor_->deferred_bytes(); }
+  Status LoadValue() override { return cursor_->LoadValue(); }
   Status status() const override { return gave_up_ ? Status(Errc::kBusy) : cursor_->status(); }
   bool StoppedAtTombstones() const override { return gave_up_ || cursor_->StoppedAtTombstones(); }
 
@@ -59,7 +61,7 @@ class OwnKeysCursor final : public RowCursor {
         gave_up_ = !blocking_;
         return;
       }
-      skipped_bytes_ += key().size() + value().size();
+      skipped_bytes_ += key().size() + value().size() + deferred_bytes();
       const std::string tagged(steps % kStepsBeforeSeek == 0 ? TaggedPrefix(key()) : "");
       tagged.empty() ? cursor_->Next() : cursor_->Seek(reverse_ ? tagged : PrefixEnd(tagged));
     }

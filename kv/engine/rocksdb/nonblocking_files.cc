@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "kv/base/check.h"
+#include "kv/engine/rocksdb/rocks_blobs.h"
 #include "kv/engine/rocksdb/rocks_status.h"
 #include "kv/fs/io_scheduler.h"
 
@@ -45,6 +46,7 @@ class TableFile : public rocksdb::FSRandomAccessFile {
                          rocksdb::Slice* result, char* scratch,
                          rocksdb::IODebugContext*) const override {
     *result = {scratch, 0};
+    if (BlobDeferral::Defers(file_->path(), size)) return rocksdb::IOStatus::Busy();
     if (must_not_block) return ReadCached(offset, size, result, scratch);
     std::optional<BlobOpenings::Scope> opening;
     const int reads_left = opening_reads_ > 0 ? opening_reads_.fetch_sub(1) : 0;

@@ -14,6 +14,11 @@ constexpr std::int64_t kBlobFileWeightBytes = std::int64_t{1} << 20;
 constexpr std::int64_t kMinCollectionGainBytes = std::int64_t{16} << 20;
 // Half of the largest disk reserve. The rest is for the tables.
 constexpr std::uint64_t kMaxBlobGroupBytes = std::uint64_t{512} << 20;
+// Opening a blob file reads its header and footer, which have at most this size. A row is larger.
+constexpr std::size_t kBlobFooterBytes = 32;
+
+thread_local bool defers_blobs = false;
+thread_local std::size_t deferred_blob_bytes = 0;
 
 std::uint64_t IntPropertyOf(rocksdb::DB& db, const rocksdb::Slice& name) {
   std::uint64_t value = 0;
@@ -21,6 +26,22 @@ std::uint64_t IntPropertyOf(rocksdb::DB& db, const rocksdb::Slice& name) {
 }
 
 }  // namespace
+
+BlobDeferral::BlobDeferral(bool active) {
+  DECREE_CHECK(!defers_blobs);  // scopes do not nest
+  defers_blobs = active;
+  deferred_blob_bytes = 0;
+}
+
+BlobDeferral::~BlobDeferral() { defers_blobs = false; }
+
+std::size_t BlobDeferral::bytes() const { return deferred_blob_bytes; }
+
+bool BlobDeferral::Defers(std::string_view path, std::size_t bytes) {
+  if (!defers_blobs || bytes <= kBlobFooterBytes || !path.ends_with(".blob")) return false;
+  deferred_blob_bytes = bytes;
+  return true;
+}
 
 // A collection must free more than it writes, which bounds the write amplification at 2.
 std::size_t CountBlobFilesToCollect(const std::vector<BlobFileUsage>& files,

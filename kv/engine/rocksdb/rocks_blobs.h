@@ -6,11 +6,28 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string_view>
 #include <vector>
 
 #include "kv/engine/engine.h"
 
 namespace decree::store {
+
+// While it exists, this thread cannot read a row from a blob file. An iterator of RocksDB 7.8 loads
+// every blob that it stops at, and has no option against that. But if the read fails, it still
+// tells the key, and a seek lets it go on.
+class BlobDeferral {
+ public:
+  explicit BlobDeferral(bool active);
+  ~BlobDeferral();
+  BlobDeferral(const BlobDeferral&) = delete;
+  BlobDeferral& operator=(const BlobDeferral&) = delete;
+
+  std::size_t bytes() const;  // of the read that has failed for that reason; 0: none has
+
+  // Called before each read of a file. True: the read must fail.
+  static bool Defers(std::string_view path, std::size_t bytes);
+};
 
 struct BlobFileUsage {
   std::uint64_t live_bytes = 0;

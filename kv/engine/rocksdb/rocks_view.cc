@@ -11,8 +11,10 @@
 #include <string>
 #include <utility>
 
+#include "decree/types.h"
 #include "kv/base/check.h"
 #include "kv/engine/rocksdb/nonblocking_files.h"
+#include "kv/engine/rocksdb/rocks_blobs.h"
 #include "kv/engine/rocksdb/rocks_engine.h"
 
 namespace decree::store {
@@ -83,6 +85,18 @@ class PinnedMoment {
   const rocksdb::Snapshot* const snapshot_;
 };
 
+// The greatest key below `key`, of those that PrefixRange::defers_values allows.
+std::string RowKeyBelow(std::string key) {
+  constexpr std::size_t kMaxRowKeyBytes = 2 * kMaxKeyBytes;
+  DECREE_CHECK(!key.empty() && key.size() <= kMaxRowKeyBytes);
+  const auto last = static_cast<unsigned char>(key.back());
+  key.pop_back();
+  if (last == 0) return key;
+  key.push_back(static_cast<char>(last - 1));
+  key.resize(kMaxRowKeyBytes, '\xff');
+  return key;
+}
+
 class RocksCursor : public RowCursor {
  public:
   RocksCursor(std::shared_ptr<const PinnedMoment> moment, const PrefixRange& range,
@@ -90,6 +104,7 @@ class RocksCursor : public RowCursor {
       : moment_(std::move(moment)),
         mode_(range.mode),
         reverse_(range.reverse),
+        defers_values_(range.defers_values),
         start_(reverse_ ? range.prefix : std::string_view()),
         end_(range.until.empty() ? PrefixEnd(range.prefix) : std::string(range.until)),
         start_slice_(start_),
@@ -105,24 +120,34 @@ class RocksCursor : public RowCursor {
     refused_ = scope.refused();
   }
   void Seek(std::string_view key) override {
-    if (RefuseBesideOpening()) return;
-    const NonBlockingScope scope(non_blocking());
-    reverse_ ? SeekBelow(key) : iterator_->Seek(Slice(key));
-    refused_ = refused_ || scope.refused();
+    Move([&] { reverse_ ? SeekBelow(key) : iterator_->Seek(Slice(key)); });
+    if (reverse_ && deferred_bytes_ != 0 && deferred_key_ == key) Next();
   }
-  bool Valid() const override { return !refused_ && iterator_->Valid(); }
+  bool Valid() const override { return !refused_ && (deferred_bytes_ != 0 || iterator_->Valid()); }
   void Next() override {
-    if (RefuseBesideOpening()) return;
-    const NonBlockingScope scope(non_blocking());
-    reverse_ ? iterator_->Prev() : iterator_->Next();
-    refused_ = refused_ || scope.refused();
+    if (deferred_bytes_ == 0)
+      return Move([this] { reverse_ ? iterator_->Prev() : iterator_->Next(); });
+    Move([this] { SeekFrom(reverse_ ? RowKeyBelow(deferred_key_) : deferred_key_ + '\0'); });
   }
-  std::string_view key() const override { return iterator_->key().ToStringView(); }
-  std::string_view value() const override { return iterator_->value().ToStringView(); }
+  std::string_view key() const override {
+    return deferred_key_.empty() ? iterator_->key().ToStringView() : deferred_key_;
+  }
+  std::string_view value() const override {
+    return deferred_bytes_ == 0 ? iterator_->value().ToStringView() : std::string_view();
+  }
+  std::size_t deferred_bytes() const override { return deferred_bytes_; }
+  Status LoadValue() override {
+    if (std::exchange(deferred_bytes_, 0) == 0) return {};
+    Run([this] { SeekFrom(deferred_key_); });
+    if (Valid() && iterator_->key() == Slice(deferred_key_)) return {};
+    if (const Status read = status(); !read) return read;
+    return ReadError(rocksdb::Status::IOError("a row was not found again"), moment_->database(),
+                     mode_);
+  }
   Status status() const override {
     if (refused_) return Errc::kBusy;
     const rocksdb::Status status = iterator_->status();
-    if (status.ok()) return {};
+    if (status.ok() || deferred_bytes_ != 0) return {};
     return ReadError(status, moment_->database(), mode_);
   }
   bool StoppedAtTombstones() const override {
@@ -131,24 +156,46 @@ class RocksCursor : public RowCursor {
 
  private:
   bool non_blocking() const { return mode_ == ReadMode::kNonBlocking; }
+  template <class Step>
+  void Run(const Step& step) {
+    refused_ = refused_ || (non_blocking() && moment_->database().opens_blob_file());
+    if (refused_) return;
+    const NonBlockingScope scope(non_blocking());
+    step();
+    refused_ = scope.refused();
+  }
+  template <class Step>
+  void Move(const Step& step) {
+    const BlobDeferral deferral(defers_values_);
+    Run(step);
+    deferred_key_.clear();
+    deferred_bytes_ = deferral.bytes();
+    if (deferred_bytes_ == 0) return;
+    const rocksdb::Status named =
+        iterator_->GetProperty("rocksdb.iterator.internal-key", &deferred_key_);
+    DECREE_CHECK(named.ok() && !deferred_key_.empty() && !iterator_->Valid());
+  }
+  // To the row with that key, or else the next one in the cursor's direction.
+  void SeekFrom(const std::string& key) {
+    reverse_ ? iterator_->SeekForPrev(key) : iterator_->Seek(key);
+  }
   void SeekBelow(std::string_view key) {
     iterator_->SeekForPrev(Slice(key));
     if (iterator_->Valid() && iterator_->key() == Slice(key)) iterator_->Prev();
-  }
-  bool RefuseBesideOpening() {
-    refused_ = refused_ || (non_blocking() && moment_->database().opens_blob_file());
-    return refused_;
   }
 
   const std::shared_ptr<const PinnedMoment> moment_;
   const ReadMode mode_;
   const bool reverse_;
+  const bool defers_values_;
   const std::string start_;
   const std::string end_;
   const rocksdb::Slice start_slice_;
   const rocksdb::Slice end_slice_;
   std::unique_ptr<rocksdb::Iterator> iterator_;  // refers to the members above
-  bool refused_ = false;  // a read would have blocked, so the position means nothing
+  bool refused_ = false;            // a read would have blocked, so the position means nothing
+  std::string deferred_key_;        // of the row, if its value is or was deferred; else empty
+  std::size_t deferred_bytes_ = 0;  // unless it is 0, the iterator has failed at that row
 };
 
 class RocksView : public RowView {

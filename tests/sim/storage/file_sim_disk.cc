@@ -99,6 +99,8 @@ class WatchedCursor : public store::RowCursor {
   void Next() override { cursor_->Next(); }
   std::string_view key() const override { return cursor_->key(); }
   std::string_view value() const override { return cursor_->value(); }
+  std::size_t deferred_bytes() const override { return cursor_->deferred_bytes(); }
+  Status LoadValue() override { return cursor_->LoadValue(); }
   Status status() const override { return cursor_->status(); }
 
  private:
