@@ -83,8 +83,9 @@ struct ShardPage {
   Errc code = Errc::kOk;            // else the shard was not read
   NodeId leader;                    // as in RpcResponse
   Epoch epoch;
-  std::uint64_t count = 0;  // instead of the rows, if only that was requested
-  RecordSum sum = {};       // of the counted records; it travels in the ScanShardsResult
+  std::uint64_t count = 0;       // instead of the rows, if only that was requested
+  RecordSum sum = {};            // of the counted records; it travels in the ScanShardsResult
+  std::uint64_t read_bytes = 0;  // up to `next`, with all that was left out; it is not sent
   DECREE_FIELDS(rows, next, code, leader, epoch, count)
 };
 

@@ -35,15 +35,52 @@ class RowKeyReader final : public txn::KeyReader {
   ShardTime time_;
 };
 
-bool IsLongScan(std::size_t rows, std::size_t bytes) {
-  return rows > kShortScanRows || bytes > kShortScanBytes;
+// Adds up what a scan reads, and ends a non-blocking one before it gets too long for a worker.
+class ReadMeter {
+ public:
+  explicit ReadMeter(ReadMode mode) : blocking_(mode == ReadMode::kBlocking) {}
+
+  std::size_t bytes() const { return bytes_; }
+
+  Result<DataRow> Load(RowCursor& cursor) const {
+    if (const std::string_view value = cursor.value(); !value.empty()) return ParseDataValue(value);
+    if (!blocking_ && bytes_ + cursor.deferred_bytes() > kShortScanBytes) return Errc::kBusy;
+    if (const Status loaded = cursor.LoadValue(); !loaded) return loaded.error();
+    return ParseDataValue(cursor.value());
+  }
+
+  // Call it for each row that the scan passes. False: the scan must fail with kBusy.
+  [[nodiscard]] bool Add(std::string_view key, std::string_view value) {
+    bytes_ += key.size() + value.size();
+    return blocking_ || (++rows_ <= kShortScanRows && bytes_ <= kShortScanBytes);
+  }
+  // The same for a row that was not loaded.
+  [[nodiscard]] bool Skip(const RowCursor& cursor) {
+    constexpr std::size_t kSeekBytes = 1024;  // take about as long to read as a seek does
+    if (cursor.value().empty()) bytes_ += kSeekBytes;
+    return Add(cursor.key(), cursor.value());
+  }
+
+ private:
+  const bool blocking_;
+  std::size_t rows_ = 0;
+  std::size_t bytes_ = 0;
+};
+
+// A long scan must not evict what gets use. But a non-blocking one is short, and may be repeated.
+bool FillsCache(std::size_t rows, ReadMode mode) {
+  return rows <= kShortScanRows || mode == ReadMode::kNonBlocking;
 }
 
 // A cursor at the first row of the page, if there is one. `prefix` is that of the stored keys.
 std::unique_ptr<RowCursor> SeekPage(const RowView& view, const std::string& prefix,
                                     const PageBounds& bounds, ReadMode mode) {
-  std::unique_ptr<RowCursor> cursor = view.NewPrefixCursor(
-      {prefix, mode, /*fill_cache=*/bounds.max_rows <= kShortScanRows, bounds.reverse});
+  std::unique_ptr<RowCursor> cursor =
+      view.NewPrefixCursor({.prefix = prefix,
+                            .mode = mode,
+                            .fill_cache = bounds.is_merged || FillsCache(bounds.max_rows, mode),
+                            .reverse = bounds.reverse,
+                            .defers_values = true});
   if (!bounds.reverse) {
     cursor->Seek(DataKey(std::max(bounds.prefix, bounds.start)));
   } else if (bounds.end.empty()) {
@@ -60,6 +97,22 @@ bool IsForeign(std::string_view key, const PageBounds& bounds) {
 
 bool IsPastPage(std::string_view key, const PageBounds& bounds) {
   return !ScanOrder{bounds.reverse}.KeyPrecedes(key, bounds.reverse ? bounds.start : bounds.end);
+}
+
+bool MayLoad(const RowCursor& cursor, const PageBounds& bounds, const ReadMeter& meter) {
+  return bounds.may_exceed || !cursor.value().empty() ||
+         meter.bytes() + cursor.deferred_bytes() <= bounds.max_read_bytes;
+}
+
+// The cursor is at the first row that the page leaves out, or has ended.
+Result<ShardPage> EndPage(ShardPage page, const RowCursor& cursor, std::string_view prefix,
+                          const PageBounds& bounds, const ReadMeter& meter) {
+  if (const Status read = cursor.status(); !read) return read.error();
+  if (cursor.Valid() && cursor.key().starts_with(prefix)) {
+    page.next = ScanOrder{bounds.reverse}.PositionOf(std::string(cursor.key().substr(1)));
+  }
+  page.read_bytes = meter.bytes();
+  return page;
 }
 
 }  // namespace
@@ -91,21 +144,26 @@ Result<RangeRows> ReadRange(const RowView& view, const txn::RangeCheck& check, W
   if (!rows.next.empty()) bounds.from = std::exchange(rows.next, {});
   if (bounds.from >= bounds.until) return rows;
   const std::size_t limit = MaxRangeRows(check);
-  const auto cursor = view.NewPrefixCursor(
-      {bounds.prefix, mode, /*fill_cache=*/check.keys() <= kShortScanRows, false, bounds.until});
-  std::size_t read_bytes = 0;
-  std::size_t visited = 0;
+  const auto cursor = view.NewPrefixCursor({.prefix = bounds.prefix,
+                                            .mode = mode,
+                                            .fill_cache = FillsCache(check.keys(), mode),
+                                            .until = bounds.until,
+                                            .defers_values = true});
+  ReadMeter meter(mode);
   for (cursor->Seek(bounds.from); cursor->Valid() && cursor->key() < bounds.until; cursor->Next()) {
-    if (read_bytes >= max_bytes) {
+    if (meter.bytes() >= max_bytes) {
       rows.next = cursor->key();
       break;
     }
     const std::string_view key = cursor->key().substr(1);
-    const Result<DataRow> row = ParseDataValue(cursor->value());
+    if (!check.Covers(key)) {
+      if (!meter.Skip(*cursor)) return Errc::kBusy;
+      continue;
+    }
+    const Result<DataRow> row = meter.Load(*cursor);
     if (!row) return row.error();
-    read_bytes += key.size() + row->value.size();
-    if (IsLongScan(++visited, read_bytes) && mode == ReadMode::kNonBlocking) return Errc::kBusy;
-    if (HasExpired(row->expires_at_ms, now) || !check.Covers(key)) continue;
+    if (!meter.Add(key, row->value)) return Errc::kBusy;
+    if (HasExpired(row->expires_at_ms, now)) continue;
     rows.heads.emplace_back(key, HeadOf(*row));
     rows.complete = rows.heads.size() < limit;
     if (!rows.complete) break;
@@ -158,11 +216,13 @@ Result<ReadManyResult> ReadKeys(const std::function<StoredRow(std::string_view)>
   ReadManyResult result;
   std::size_t bytes = 0;
   for (const std::string& key : request.keys) {
-    Result<ReadResult> row = ToReadResult(get(DataKey(key)), time);
+    const StoredRow stored = get(DataKey(key));
+    Result<ReadResult> row = ToReadResult(stored, time);
     const bool absent = !row && row.error() == Errc::kNotFound;
     if (!row && !absent) return row.error();
     result.rows.push_back(absent ? ReadResult{} : std::move(*row));
-    bytes += result.rows.back().value.size();
+    const bool expired = absent && stored && *stored;
+    bytes += expired ? (*stored)->size() : result.rows.back().value.size();
     if (bytes >= kMaxReadBytes) break;
   }
   return result;
@@ -173,59 +233,62 @@ Result<ShardPage> ReadPage(const RowView& view, const PageBounds& bounds, ShardT
   const std::string prefix = DataKey(bounds.prefix);
   const std::unique_ptr<RowCursor> cursor = SeekPage(view, prefix, bounds, mode);
   ShardPage page;
+  ReadMeter meter(mode);
   std::size_t kept_bytes = 0;
-  std::size_t read_bytes = 0;
-  std::size_t visited = 0;
+  const auto has_room = [&](std::string_view key, std::size_t value_bytes) {
+    const std::size_t row_bytes = key.size() + (bounds.keys_only ? 0 : value_bytes);
+    return page.rows.size() < bounds.max_rows &&
+           kept_bytes + (bounds.may_exceed ? 0 : row_bytes) <= bounds.max_bytes;
+  };
   for (; cursor->Valid() && cursor->key().starts_with(prefix); cursor->Next()) {
     const std::string_view key = cursor->key().substr(1);
-    const Result<DataRow> row = ParseDataValue(cursor->value());
+    if (meter.bytes() > bounds.max_read_bytes || IsPastPage(key, bounds)) break;
+    if (IsForeign(key, bounds)) {
+      if (!meter.Skip(*cursor)) return Errc::kBusy;
+      continue;
+    }
+    const std::size_t deferred = cursor->deferred_bytes();
+    if (deferred != 0 && !(has_room(key, deferred) && MayLoad(*cursor, bounds, meter))) break;
+    const Result<DataRow> row = meter.Load(*cursor);
     if (!row) return row.error();
     const bool expired = HasExpired(row->expires_at_ms, time.now);
-    const std::string_view value = bounds.keys_only ? std::string_view() : row->value;
-    const std::size_t reserved = bounds.may_exceed ? 0 : key.size() + value.size();
-    const bool full = page.rows.size() == bounds.max_rows ||
-                      kept_bytes + reserved > bounds.max_bytes || read_bytes > kMaxScanBytes;
-    const bool foreign = IsForeign(key, bounds);
-    if ((foreign ? read_bytes > kMaxScanBytes : full && !expired) || IsPastPage(key, bounds)) {
-      page.next = ScanOrder{bounds.reverse}.PositionOf(std::string(key));
-      return page;
-    }
-    const bool is_long = IsLongScan(++visited, read_bytes + row->value.size());
-    if (is_long && mode == ReadMode::kNonBlocking) return Errc::kBusy;
-    if (expired && !foreign) continue;
-    read_bytes += key.size() + row->value.size();
-    if (foreign) continue;
-    page.rows.push_back({std::string(key), std::string(value), row->version,
-                         ToWallTime(row->expires_at_ms, time.clock_offset_ms)});
+    if (!expired && !has_room(key, row->value.size())) break;
+    if (!meter.Add(key, row->value)) return Errc::kBusy;
+    if (expired) continue;
+    page.rows.push_back({std::string(key), std::string(bounds.keys_only ? "" : row->value),
+                         row->version, ToWallTime(row->expires_at_ms, time.clock_offset_ms)});
     kept_bytes += ScanBytes(page.rows.back());
   }
-  if (!cursor->status()) return cursor->status().error();
-  return page;
+  return EndPage(std::move(page), *cursor, prefix, bounds, meter);
 }
 
 Result<ShardPage> CountPage(const RowView& view, const PageBounds& bounds, WallMs now,
                             ReadMode mode) {
   const std::string prefix = DataKey(bounds.prefix);
   const std::unique_ptr<RowCursor> cursor = SeekPage(view, prefix, bounds, mode);
+  const bool needs_values = bounds.with_sum || bounds.first_expiry <= now;
   ShardPage page;
-  std::size_t read_bytes = 0;
+  ReadMeter meter(mode);
   std::size_t visited = 0;
   for (; cursor->Valid() && cursor->key().starts_with(prefix); cursor->Next()) {
     const std::string_view key = cursor->key().substr(1);
-    if (visited == bounds.max_rows || read_bytes > bounds.max_bytes || IsPastPage(key, bounds)) {
-      page.next = ScanOrder{bounds.reverse}.PositionOf(std::string(key));
-      return page;
+    if (visited++ == bounds.max_rows || meter.bytes() > bounds.max_read_bytes) break;
+    if (IsPastPage(key, bounds)) break;
+    const bool foreign = IsForeign(key, bounds);
+    if (foreign || (!needs_values && cursor->deferred_bytes() != 0)) {
+      if (!meter.Skip(*cursor)) return Errc::kBusy;
+      page.count += foreign ? 0 : 1;
+      continue;
     }
-    const Result<DataRow> row = ParseDataValue(cursor->value());
+    if (!MayLoad(*cursor, bounds, meter)) break;
+    const Result<DataRow> row = meter.Load(*cursor);
     if (!row) return row.error();
-    read_bytes += key.size() + row->value.size();
-    if (IsLongScan(++visited, read_bytes) && mode == ReadMode::kNonBlocking) return Errc::kBusy;
-    if (HasExpired(row->expires_at_ms, now) || IsForeign(key, bounds)) continue;
+    if (!meter.Add(key, row->value)) return Errc::kBusy;
+    if (HasExpired(row->expires_at_ms, now)) continue;
     ++page.count;
     if (bounds.with_sum) page.sum.Add(RecordSum::Of(key, row->value));
   }
-  if (!cursor->status()) return cursor->status().error();
-  return page;
+  return EndPage(std::move(page), *cursor, prefix, bounds, meter);
 }
 
 // Its result names no position, so it must not end before its first row.
@@ -257,7 +320,7 @@ Result<ForeignKeys> FindForeignKeys(const RowView& view, const ShardRange& range
       found.next = key;
       return found;
     }
-    read_bytes += key.size() + cursor->value().size();
+    read_bytes += key.size() + cursor->value().size() + cursor->deferred_bytes();
     if (!Owns(range, key)) found.keys.emplace_back(key);
   }
   if (!cursor->status()) return cursor->status().error();

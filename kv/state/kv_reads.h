@@ -21,6 +21,8 @@ namespace decree::store {
 
 // A short scan costs less than handing it to another thread. Expired rows count.
 inline constexpr std::size_t kShortScanRows = 128;
+// What one request of a scan reads in all its shards together, whatever it returns.
+inline constexpr std::size_t kMaxScanReadBytes = 2 * kMaxScanBytes;
 
 // The stored keys of a range. `from` is not below `until` if the range is empty.
 struct StoredBounds {
@@ -62,19 +64,27 @@ struct PageBounds {
   std::string_view start;  // inclusive
   std::string_view end;    // exclusive; empty: unbounded
   std::size_t max_rows = 1;
-  std::size_t max_bytes = kMaxScanBytes;
-  bool may_exceed = true;  // the row that exceeds max_bytes is the last; else it is the next
+  std::size_t max_bytes = kMaxScanBytes;  // of the keys and values that it returns
+  // Omitted values, expired rows and the rows of other shards count too.
+  std::size_t max_read_bytes = kMaxScanReadBytes;
+  // The row that exceeds a limit of bytes is the last. Otherwise it is the next, unless it exceeds
+  // only max_read_bytes and has been read already.
+  bool may_exceed = true;
   bool keys_only = false;
   bool reverse = false;   // from `end` down to `start`
   ShardRange range = {};  // X11: other keys are passed over
   bool with_sum = false;  // of a count
+  bool is_merged =
+      false;  // with other pages, which may leave some of its rows for the next request
+  WallMs first_expiry = 0;  // at or before that of any row
 };
 
-// Reads one page. It also ends once kMaxScanBytes were read, omitted values and the rows of other
-// shards included. A non-blocking scan also fails with kBusy if the page is too long for a worker.
+// Reads one page. A non-blocking scan also fails with kBusy if the page is too long for a worker.
+// A list of keys loads their values too, because a row's version is stored with its value.
 Result<ShardPage> ReadPage(const RowView& view, const PageBounds& bounds, ShardTime time,
                            ReadMode mode);
-// Counts the rows of one page. Here the limits apply to what is read, expired rows included.
+// Counts the rows of one page. Expired rows count towards max_rows, and max_bytes is not used.
+// It loads no large value, unless it sums them or a row may have expired.
 Result<ShardPage> CountPage(const RowView& view, const PageBounds& bounds, WallMs now,
                             ReadMode mode);
 // ReadPage for Method::kScan.

@@ -88,7 +88,7 @@ TEST_F(KvReadsTest, ACountIsBoundedByWhatItReadsAndSkipsExpiredRows) {
   const ShardPage first = count({.max_rows = 4}).value();  // k0 k1 k10 k100
   EXPECT_EQ(first.count, 2U);
   EXPECT_EQ(first.next, "k101");
-  EXPECT_EQ(count({.max_rows = 1000, .max_bytes = 1}).value().next, "k1");
+  EXPECT_EQ(count({.max_rows = 1000, .max_read_bytes = 1}).value().next, "k1");
   EXPECT_TRUE(WouldBlock(count({.max_rows = 1000}, ReadMode::kNonBlocking)));
 }
 

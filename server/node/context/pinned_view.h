@@ -29,6 +29,7 @@ struct PinnedView {
   bool has_foreign_rows = false;
   ShardTime time;
   std::uint64_t last_version = 0;
+  WallMs first_expiry = 0;  // at or before that of any key; kNoExpiry if none has a TTL
 };
 
 using PinnedViews = std::map<ShardId, std::shared_ptr<const PinnedView>>;

@@ -7,13 +7,13 @@
 #include "kv/base/bug.h"
 #include "kv/state/kv_reads.h"
 #include "kv/state/kv_rows.h"
-#include "server/node/read/merged_cursor.h"
 
 namespace decree::node {
 namespace {
 
 // What one page may pass, with omitted values and expired rows. It bounds the time of a call.
-constexpr std::size_t kMaxVisitedBytes = std::size_t{32} << 20;
+constexpr std::size_t kMaxVisitedBytes = std::size_t{256} << 20;
+constexpr std::size_t kCountedBytesPerCursor = std::size_t{32} << 20;
 
 struct PointRead {
   const LocalShard& shard;
@@ -97,9 +97,9 @@ std::optional<ReadResult> DirectReader::GetPinned(const PinnedViews* views,
   return row.error() == Errc::kNotFound ? std::optional(ReadResult()) : std::nullopt;
 }
 
-MergedCursor DirectReader::NewCursor(const KeyRange& range) const {
-  if (snapshot_ == nullptr) return {shards_, range, clock_.Now()};
-  return {UseSnapshot(), *snapshot_, range};
+MergedCursor DirectReader::NewCursor(const KeyRange& range, MergedCursor::Extent extent) const {
+  if (snapshot_ == nullptr) return {shards_, range, extent, clock_.Now()};
+  return {UseSnapshot(), *snapshot_, range, extent};
 }
 
 std::optional<ReadResult> DirectReader::Get(std::string_view key, Consistency consistency) const {
@@ -146,15 +146,19 @@ std::vector<std::optional<ReadResult>> DirectReader::GetMany(std::span<const std
 
 std::optional<bool> DirectReader::Scan(KeyRange range, const RowVisitor& visit) const {
   NarrowToTag(range);
-  MergedCursor cursor = NewCursor(range);
+  MergedCursor cursor = NewCursor(range, MergedCursor::Extent::kPage);
   std::size_t rows = 0;
   std::size_t bytes = 0;
   for (; cursor.Valid(); cursor.Next()) {
-    if (cursor.visited_bytes() > kMaxVisitedBytes) return std::nullopt;
+    if (cursor.visited_bytes() > kMaxVisitedBytes) {
+      if (rows == 0) return std::nullopt;
+      break;
+    }
     if (cursor.expired()) continue;
+    if (rows == range.limit || !cursor.LoadRow()) break;
     const std::string_view value = range.keys_only ? std::string_view() : cursor.row().value;
     bytes += cursor.key().size() + value.size();
-    if (rows == range.limit || (bytes > range.max_bytes && rows > 0)) break;
+    if (bytes > range.max_bytes && rows > 0) break;
     visit({cursor.key(), value, cursor.row().version, cursor.WallExpiry()});
     ++rows;
   }
@@ -165,10 +169,10 @@ std::optional<bool> DirectReader::Scan(KeyRange range, const RowVisitor& visit) 
 std::optional<std::uint64_t> DirectReader::Count(KeyRange range) const {
   NarrowToTag(range);
   for (std::uint64_t count = 0;;) {
-    MergedCursor cursor = NewCursor(range);
+    MergedCursor cursor = NewCursor(range, MergedCursor::Extent::kWholeRange);
     for (; cursor.Valid(); cursor.Next()) {
       count += cursor.expired() ? 0 : 1;
-      if (cursor.visited_bytes() > kMaxVisitedBytes) break;
+      if (cursor.visited_bytes() > kCountedBytesPerCursor) break;
     }
     if (!cursor.Finish()) return std::nullopt;
     if (!cursor.Valid()) return count;

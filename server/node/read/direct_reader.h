@@ -18,10 +18,9 @@
 #include "kv/routing/key_scan.h"
 #include "server/node/context/local_shards.h"
 #include "server/node/context/read_snapshot_table.h"
+#include "server/node/read/merged_cursor.h"
 
 namespace decree::node {
-
-class MergedCursor;
 
 class DirectReader {
  public:
@@ -44,7 +43,7 @@ class DirectReader {
  private:
   std::shared_ptr<const PinnedViews> UseSnapshot() const;
   std::optional<ReadResult> GetPinned(const PinnedViews* views, std::string_view key) const;
-  MergedCursor NewCursor(const KeyRange& range) const;
+  MergedCursor NewCursor(const KeyRange& range, MergedCursor::Extent extent) const;
 
   const LocalShards& shards_;
   Executor& clock_;

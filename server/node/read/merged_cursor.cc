@@ -17,22 +17,26 @@ struct MergedCursor::Source {
   const LocalShard* shard = nullptr;  // these two are null for the view of a snapshot
   LocalShard::Pin state;
   ShardTime time;
+  WallMs first_expiry = 0;
   store::EmptyRanges empty_ranges;
   std::unique_ptr<store::RowView> view;
   std::optional<store::OwnKeysView> own_keys;
   std::optional<store::SkippingView> skipping;
   std::unique_ptr<store::RowCursor> cursor;
   std::string_view key;
-  store::DataRow row;
+  store::DataRow row;  // empty while it is deferred
+  bool deferred = false;
 };
 
-MergedCursor::MergedCursor(const LocalShards& shards, const KeyRange& range, Instant now)
+MergedCursor::MergedCursor(const LocalShards& shards, const KeyRange& range, Extent extent,
+                           Instant now)
     : keys_(RemainingKeys(range)),
       bounds_(keys_),
       order_{range.reverse},
       consistency_(range.consistency),
       now_(now) {
   failed_ = !FindSources(shards, range);
+  ChooseCaching(range.limit, extent, sources_.size());
   for (const std::unique_ptr<Source>& source : sources_) {
     failed_ = failed_ || !Open(*source, range.limit);
     if (failed_) return;
@@ -42,7 +46,7 @@ MergedCursor::MergedCursor(const LocalShards& shards, const KeyRange& range, Ins
 }
 
 MergedCursor::MergedCursor(std::shared_ptr<const PinnedViews> views, const ReadSnapshotId& snapshot,
-                           const KeyRange& range)
+                           const KeyRange& range, Extent extent)
     : keys_(RemainingKeys(range)),
       bounds_(keys_),
       order_{range.reverse},
@@ -57,12 +61,14 @@ MergedCursor::MergedCursor(std::shared_ptr<const PinnedViews> views, const ReadS
     return FindView(views_.get(), snapshot, shard.id);
   };
   failed_ = !std::ranges::all_of(shards, view_of);
+  ChooseCaching(range.limit, extent, shards.size());
   for (const ShardAtDepth shard : shards) {
     if (failed_ || bounds_.from >= bounds_.until) return;
     const PinnedView& pinned = *view_of(shard);
     Source& source = *sources_.emplace_back(std::make_unique<Source>());
     source.time = pinned.time;
-    NewCursor(source, *pinned.view, pinned.has_foreign_rows ? &pinned.range : nullptr, range.limit);
+    source.first_expiry = pinned.first_expiry;
+    NewCursor(source, *pinned.view, pinned.has_foreign_rows ? &pinned.range : nullptr);
     source.cursor->Seek(start());
     Push(source);
   }
@@ -70,6 +76,12 @@ MergedCursor::MergedCursor(std::shared_ptr<const PinnedViews> views, const ReadS
 }
 
 MergedCursor::~MergedCursor() = default;
+
+// A long scan must not evict what gets use. But each page of several shards begins again in the
+// blocks where the last one has ended.
+void MergedCursor::ChooseCaching(std::size_t rows, Extent extent, std::size_t shards) {
+  fill_cache_ = extent == Extent::kPage && (rows <= store::kShortScanRows || shards > 1);
+}
 
 // While a split reaches this node's replicas, their ranges may overlap or leave a gap.
 bool MergedCursor::FindSources(const LocalShards& shards, const KeyRange& range) {
@@ -114,20 +126,22 @@ void MergedCursor::NewCursor(Source& source, std::size_t rows) const {
   source.empty_ranges = state.empty_ranges->CopyAhead(start(), order_.reverse, rows + 2);
   source.view = state.rows->UnpinnedView();
   source.time = state.time;
-  NewCursor(source, *source.view, state.has_foreign_rows ? &state.range : nullptr, rows);
+  source.first_expiry = state.first_expiry;
+  NewCursor(source, *source.view, state.has_foreign_rows ? &state.range : nullptr);
 }
 
 // `own` is null if no row is foreign.
-void MergedCursor::NewCursor(Source& source, const store::RowView& rows, const ShardRange* own,
-                             std::size_t page_rows) const {
+void MergedCursor::NewCursor(Source& source, const store::RowView& rows,
+                             const ShardRange* own) const {
   const store::RowView* view = &rows;
   if (own != nullptr) view = &source.own_keys.emplace(*view, *own, 0);
   if (!source.empty_ranges.empty()) view = &source.skipping.emplace(*view, source.empty_ranges);
   source.cursor = view->NewPrefixCursor({.prefix = bounds_.prefix,
                                          .mode = store::ReadMode::kNonBlocking,
-                                         .fill_cache = page_rows <= store::kShortScanRows,
+                                         .fill_cache = fill_cache_,
                                          .reverse = order_.reverse,
-                                         .until = bounds_.until});
+                                         .until = bounds_.until,
+                                         .defers_values = true});
 }
 
 struct MergedCursor::Follows {
@@ -145,22 +159,47 @@ void MergedCursor::Push(Source& source) {
   const std::string_view stored_key = source.cursor->key();
   if (order_.reverse ? stored_key < bounds_.from : stored_key >= bounds_.until) return;
   source.key = stored_key.substr(1);
-  const Result<store::DataRow> row = store::ParseDataValue(source.cursor->value());
-  // Each cursor holds its value in memory, so many shards with large values need a bound.
-  constexpr std::size_t kMaxHeldBytes = std::size_t{64} << 20;
-  failed_ = !row || row->value.size() * sources_.size() > kMaxHeldBytes;
+  const std::string_view value = source.cursor->value();
+  source.deferred = value.empty();
+  const Result<store::DataRow> row =
+      source.deferred ? store::DataRow{} : store::ParseDataValue(value);
+  failed_ = !row;
   if (failed_) return;
   source.row = *row;
   heap_.push_back(&source);
   std::ranges::push_heap(heap_, Follows{order_});
 }
 
+// A large value stays on the disk unless only its row can tell whether it has expired.
 void MergedCursor::CheckFirstRow() {
   if (!Valid()) return;
   constexpr std::size_t kBytesPerStep = 128;  // which take about as long to read as a step does
-  visited_bytes_ += kBytesPerStep + key().size() + row().value.size();
+  const Source& first = *heap_.front();
+  visited_bytes_ += kBytesPerStep + first.key.size() + first.row.value.size();
+  if (!first.deferred) return CheckExpiry();
+  const bool none_expired = first.first_expiry > first.time.now &&
+                            (views_ || MayAnswer(*first.state, {.any_expiry = true}));
+  if (!none_expired) LoadRow();
+}
+
+void MergedCursor::CheckExpiry() {
   const WallMs expiry = row().expires_at_ms;
   failed_ = expiry != 0 && !views_ && !MayAnswer(*heap_.front()->state, {.expires_at_ms = expiry});
+}
+
+bool MergedCursor::LoadRow() {
+  DECREE_CHECK(Valid());
+  Source& first = *heap_.front();
+  if (!std::exchange(first.deferred, false)) return true;
+  const Status loaded = first.cursor->LoadValue();
+  const Result<store::DataRow> row =
+      loaded ? store::ParseDataValue(first.cursor->value()) : loaded.error();
+  failed_ = !row;
+  if (failed_) return false;
+  first.row = *row;
+  visited_bytes_ += row->value.size();
+  CheckExpiry();
+  return !failed_;
 }
 
 void MergedCursor::Next() {

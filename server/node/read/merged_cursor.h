@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -21,18 +22,22 @@ inline constexpr int kDirectReadAttempts = 3;
 
 class MergedCursor {
  public:
+  enum class Extent : std::uint8_t { kPage, kWholeRange };  // that the caller will read
+
   // Starts at the first row. `now` must not be earlier than the client's call.
-  MergedCursor(const LocalShards& shards, const KeyRange& range, Instant now);
+  MergedCursor(const LocalShards& shards, const KeyRange& range, Extent extent, Instant now);
   // The same for the views of a snapshot, which may be null.
   MergedCursor(std::shared_ptr<const PinnedViews> views, const ReadSnapshotId& snapshot,
-               const KeyRange& range);
+               const KeyRange& range, Extent extent);
   ~MergedCursor();
 
   bool Valid() const { return !failed_ && !heap_.empty(); }
   void Next();
   std::string_view key() const;
-  const store::DataRow& row() const;
   bool expired() const;
+  // Call it before the next two. False: the cursor has failed.
+  bool LoadRow();
+  const store::DataRow& row() const;
   WallMs WallExpiry() const;
   std::size_t visited_bytes() const { return visited_bytes_; }
 
@@ -46,12 +51,13 @@ class MergedCursor {
   bool FindSources(const LocalShards& shards, const KeyRange& range);
   bool Open(Source& source, std::size_t rows) const;
   void NewCursor(Source& source, std::size_t rows) const;
-  void NewCursor(Source& source, const store::RowView& rows, const ShardRange* own,
-                 std::size_t page_rows) const;
+  void NewCursor(Source& source, const store::RowView& rows, const ShardRange* own) const;
+  void ChooseCaching(std::size_t rows, Extent extent, std::size_t shards);
   const std::string& start() const { return order_.reverse ? bounds_.until : bounds_.from; }
   bool MayAnswer(const ReadState& state, const ReadFootprint& read) const;
   void Push(Source& source);
   void CheckFirstRow();
+  void CheckExpiry();
 
   const txn::ScanRange keys_;
   const store::StoredBounds bounds_;
@@ -62,6 +68,7 @@ class MergedCursor {
   std::vector<std::unique_ptr<Source>> sources_;
   std::vector<Source*> heap_;  // of those that are at a row
   std::size_t visited_bytes_ = 0;
+  bool fill_cache_ = false;
   bool failed_ = false;
 };
 

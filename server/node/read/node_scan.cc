@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
+#include <string>
 #include <utility>
 
 #include "kv/api/limits.h"
@@ -43,29 +45,40 @@ class ScanService::NodeScan : public std::enable_shared_from_this<NodeScan> {
   void Start() {
     const std::size_t shards = request_.shards.size();
     store::PageBounds bounds = Bounds();
-    if (request_.count_only) {
-      bounds.max_rows = kCountedRowsPerRequest / shards;
-      bounds.max_bytes = kCountedBytesPerRequest / shards;
-    } else if (shards > 1) {
+    if (shards > 1) {
       bounds.max_bytes = 2 * bounds.max_bytes / shards;  // shares are uneven
+      bounds.max_read_bytes /= shards;
       bounds.may_exceed = false;
     }
     pending_ = shards;
     // A follower refuses the first shard at once, and the others are not read in vain.
-    for (std::size_t i = 0; i < shards && reply_; ++i) Scan(i, bounds);
+    for (std::size_t i = 0; i < shards && reply_; ++i) Scan(i, bounds, merge_.end());
   }
 
  private:
-  store::PageBounds Bounds() const {
-    return {.prefix = request_.prefix,
-            .max_rows = request_.max_rows_per_shard,
-            .max_bytes = request_.max_bytes,
-            .keys_only = request_.keys_only,
-            .reverse = request_.reverse,
-            .with_sum = *request_.with_sum};
+  std::size_t ReadBytesLeft() const {
+    const std::size_t limit =
+        request_.count_only ? kCountedBytesPerRequest : store::kMaxScanReadBytes;
+    return limit - std::min(limit, merge_.read_bytes());
   }
 
-  void Scan(std::size_t index, store::PageBounds bounds) {
+  store::PageBounds Bounds() const {
+    const std::size_t shards = request_.shards.size();
+    const bool counts = request_.count_only;
+    // A request for less than a whole page is one of several that the caller merges.
+    const bool is_merged = !counts && (shards > 1 || request_.max_bytes < kMaxScanBytes);
+    return {.prefix = request_.prefix,
+            .max_rows = counts ? kCountedRowsPerRequest / shards : request_.max_rows_per_shard,
+            .max_bytes = request_.max_bytes,
+            .max_read_bytes = ReadBytesLeft(),
+            .keys_only = request_.keys_only,
+            .reverse = request_.reverse,
+            .with_sum = *request_.with_sum,
+            .is_merged = is_merged};
+  }
+
+  // `cut` belongs to this object, and may come closer.
+  void Scan(std::size_t index, store::PageBounds bounds, const std::string& cut) {
     const ShardPosition& position = request_.shards[index];
     const ShardAtDepth shard{position.shard, request_.DepthAt(index)};
     const auto self = shared_from_this();
@@ -81,10 +94,10 @@ class ScanService::NodeScan : public std::enable_shared_from_this<NodeScan> {
     };
     WorkerEnv& worker = home_.WorkerOf(position.shard);
     if (&worker == &home_) {
-      scan.cut = {self, &merge_.end()};
+      scan.cut = {self, &cut};
       return service_.ScanShard(shard, snapshot_, std::move(scan), std::move(done));
     }
-    scan.cut = std::make_shared<const std::string>(merge_.end());
+    scan.cut = std::make_shared<const std::string>(cut);
     RpcReply post = [home = &home_.executor(), done = std::move(done)](RpcResponse response) {
       home->Post([done, response = std::move(response)] { done(response); });
     };
@@ -110,12 +123,16 @@ class ScanService::NodeScan : public std::enable_shared_from_this<NodeScan> {
   }
 
   void RereadOrRespond() {
-    if (const auto index = request_.count_only ? std::nullopt : merge_.NextToReread()) {
+    // One shard at least, so that those with small rows cannot starve one with large rows.
+    const bool may_read = request_.shards.size() > 1 && (!reread_end_ || ReadBytesLeft() > 0);
+    if (const auto index = may_read ? merge_.NextToReread() : std::nullopt) {
       SOMETIMES(scan_rereads_a_shard);
       pending_ = 1;
+      reread_end_ = merge_.EndOfReread(*index);
       // Posted, as this runs inside a replica's reply.
-      return home_.executor().Post(
-          [self = shared_from_this(), index = *index] { self->Scan(index, self->Bounds()); });
+      return home_.executor().Post([self = shared_from_this(), index = *index] {
+        self->Scan(index, self->Bounds(), *self->reread_end_);
+      });
     }
     response_.body = Encode(merge_.TakeResult());
     std::exchange(reply_, nullptr)(std::move(response_));
@@ -127,8 +144,9 @@ class ScanService::NodeScan : public std::enable_shared_from_this<NodeScan> {
   const ScanShardsRequest request_;
   ScanMerge merge_;
   std::size_t pending_ = 0;
-  RpcResponse response_;  // of the first shard
-  RpcReply reply_;        // null once it has run
+  std::optional<std::string> reread_end_;  // of the latest shard that was read again
+  RpcResponse response_;                   // of the first shard
+  RpcReply reply_;                         // null once it has run
 };
 
 void ScanService::ScanShard(ShardAtDepth shard, std::uint64_t snapshot, ShardScan&& scan,

@@ -1,7 +1,8 @@
 // Serves Method::kScanShards. Each shard passes its own read barrier on its own worker, and reads
-// that wait for the disk run in parallel. To bound memory, each of those reads copies only a share
-// of the request's bytes. A shard whose first row is larger reports just its key, and is read again
-// if that key is among the first, one such shard at a time.
+// that wait for the disk run in parallel. To bound memory and time, each of those reads copies and
+// loads only a share of the request's bytes. A shard whose first row is larger reports just its
+// key. Such shards are read again, one at a time and in key order, until the request is full or has
+// read enough.
 #pragma once
 
 #include <functional>

@@ -35,10 +35,8 @@ Result<ReadResult> TryReadKey(const RowSource& rows, const ReadRequest& request)
 
 // Fills in the scan's page, and returns an empty body. `cut` is a copy of the scan's.
 Result<std::string> ReadPart(const store::RowView& view, const ShardScan& scan,
-                             std::string_view cut, ShardTime time, const ShardRange& range,
-                             store::ReadMode mode) {
+                             std::string_view cut, ShardTime time, store::ReadMode mode) {
   store::PageBounds bounds = scan.bounds;
-  bounds.range = range;
   bounds.end = *scan.end;
   (bounds.reverse ? bounds.start : bounds.end) = cut;
   Result<ShardPage> page = scan.count_only ? store::CountPage(view, bounds, time.now, mode)
@@ -139,9 +137,12 @@ void ReadExecutor::Execute(const RowSource& rows, const ScanRequest& request, Rp
 }
 
 void ReadExecutor::Execute(const RowSource& rows, const ShardScan& scan, RpcReply&& reply) {
-  auto read = [scan, cut = *scan.cut, now = rows.time(), range = rows.range()](
+  ShardScan part = scan;
+  part.bounds.range = rows.range();
+  part.bounds.first_expiry = rows.first_expiry();
+  auto read = [part = std::move(part), cut = *scan.cut, now = rows.time()](
                   const store::RowView& view, store::ReadMode mode) {
-    return ReadPart(view, scan, cut, now, range, mode);
+    return ReadPart(view, part, cut, now, mode);
   };
   Scan(rows, scan.bounds.prefix, std::move(read), std::move(reply));
 }

@@ -29,6 +29,7 @@ class RowSource {
   virtual ShardTime time() const = 0;
   virtual ShardRange range() const = 0;
   virtual std::uint64_t last_version() const = 0;
+  virtual WallMs first_expiry() const = 0;  // at or before that of any key
   // Whether one more read may wait for the disk beside `pending` others. Clients retry after their
   // timeout, so a slow disk needs a bound on its queue.
   virtual Status AdmitBackgroundRead(std::size_t pending) const = 0;
@@ -61,6 +62,7 @@ class LiveRows final : public RowSource {
   ShardTime time() const override { return kv_.facts().time(); }
   ShardRange range() const override;
   std::uint64_t last_version() const override { return kv_.facts().last_version; }
+  WallMs first_expiry() const override { return kv_.FirstExpiry(); }
   Status AdmitBackgroundRead(std::size_t pending) const override;
   store::StoredRow TryGet(std::string_view key) const override {
     return rows_.GetCached(key, store::ReadMode::kNonBlocking);
@@ -92,6 +94,7 @@ class PinnedRows final : public RowSource {
   ShardTime time() const override { return pinned_->time; }
   ShardRange range() const override { return pinned_->range; }
   std::uint64_t last_version() const override { return pinned_->last_version; }
+  WallMs first_expiry() const override { return pinned_->first_expiry; }
   Status AdmitBackgroundRead(std::size_t pending) const override;
   store::StoredRow TryGet(std::string_view key) const override {
     return pinned_->view->TryGet(key);

@@ -30,8 +30,9 @@ ScanMerge::ScanMerge(const ScanShardsRequest& request)
 
 // The first row always stays, so every request makes progress.
 void ScanMerge::Add(std::size_t index, ShardPage page) {
-  DECREE_CHECK(pages_[index].rows.empty());
+  DECREE_CHECK(pages_[index].rows.empty() && pages_[index].count == 0);
   ++reads_[index];
+  read_bytes_ += page.read_bytes;
   rows_ += page.rows.size();
   for (const ScanRow& row : page.rows) bytes_ += ScanBytes(row);
   pages_[index] = std::move(page);
@@ -57,17 +58,34 @@ void ScanMerge::DropLast() {
   std::push_heap(heap_.begin(), heap_.end(), ByLastKey(pages_, order_));
 }
 
+bool ScanMerge::AwaitsReread(std::size_t index) const {
+  const ShardPage& page = pages_[index];
+  return reads_[index] == 1 && page.rows.empty() && page.count == 0 && page.next &&
+         order_.Precedes(*page.next, end_);
+}
+
 std::optional<std::size_t> ScanMerge::NextToReread() const {
   std::optional<std::size_t> first;
   std::string_view first_next;
   for (std::size_t i = 0; i < pages_.size(); ++i) {
-    const ShardPage& page = pages_[i];
-    if (!page.rows.empty() || !page.next || !order_.Precedes(*page.next, end_)) continue;
-    if (reads_[i] > 1 || (first && !order_.Less(*page.next, first_next))) continue;
+    const std::optional<std::string>& next = pages_[i].next;
+    if (!next || !AwaitsReread(i) || (first && !order_.Less(*next, first_next))) continue;
     first = i;
-    first_next = *page.next;
+    first_next = *next;
   }
   return first;
+}
+
+std::string ScanMerge::EndOfReread(std::size_t index) const {
+  const std::optional<std::string>& from = pages_[index].next;
+  DECREE_CHECK(from.has_value());
+  std::string_view end = end_;
+  for (std::size_t i = 0; i < pages_.size(); ++i) {
+    const std::optional<std::string>& next = pages_[i].next;
+    if (!next || !AwaitsReread(i)) continue;
+    if (order_.Less(*from, *next) && order_.Precedes(*next, end)) end = *next;
+  }
+  return std::string(end);
 }
 
 ScanShardsResult ScanMerge::TakeResult() {

@@ -23,9 +23,13 @@ class ScanMerge {
   // Of the pages that have no row although their next key comes before end(), the first. Each
   // only once: after a split, a whole page may have been keys of the other half.
   std::optional<std::size_t> NextToReread() const;
+  // Where that read stops: at the key of the next such page. Rows beyond it might be dropped.
+  std::string EndOfReread(std::size_t index) const;
+  std::size_t read_bytes() const { return read_bytes_; }  // of all pages that were added
   ScanShardsResult TakeResult();
 
  private:
+  bool AwaitsReread(std::size_t index) const;
   const ScanRow& Last() const { return pages_[heap_.front()].rows.back(); }
   void DropLast();
 
@@ -39,6 +43,7 @@ class ScanMerge {
       heap_;  // of the pages that have rows, the one that reaches furthest first
   std::size_t rows_ = 0;
   std::size_t bytes_ = 0;
+  std::size_t read_bytes_ = 0;
 };
 
 }  // namespace decree::node

@@ -23,6 +23,7 @@ std::shared_ptr<const PinnedView> ViewPinner::Pin() const {
   pinned->has_foreign_rows = kv_.HasForeignRows();
   pinned->time = kv_.facts().time();
   pinned->last_version = kv_.facts().last_version;
+  pinned->first_expiry = kv_.FirstExpiry();
   return pinned;
 }
 
