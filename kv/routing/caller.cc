@@ -15,14 +15,7 @@ namespace {
 
 constexpr std::size_t kMaxPolls = kMaxOperations / 2;
 constexpr unsigned kQuickAttempts = 4;     // in a row, before a pause
-constexpr unsigned kMaxTimeoutFactor = 8;  // times attempt_timeout
-constexpr unsigned kMaxHedges = 2;         // of a call
-constexpr Duration kMinHedgeDelay = 25ms;
 constexpr Duration kOpenSessionTimeout = 2s;  // then it starts again, if a write still waits
-
-Error NoResponseFrom(NodeId node) {
-  return {Errc::kUnavailable, "no response from node " + ToString(node)};
-}
 
 }  // namespace
 
@@ -103,6 +96,8 @@ void Caller::OnAlarm(std::uint64_t id) {
 void Caller::Advance(Call& call) {
   if (!table_.map()) return AwaitNewerMap(call);
   if (!Locate(call)) return;
+  const NodeId holder = call.destination.holder;
+  if (holder && table_.map()->Address(holder) == nullptr) return OnMissingHolder(call);
   if (call.Is(DeliveryMode::kWrite) && !call.session) {
     if (Enqueue(call, table_.LeaderOf(call.destination.shard).node) || !TakeSequence(call)) return;
   }
@@ -119,6 +114,13 @@ bool Caller::Locate(Call& call) {
   FailLater(call, call.destination.has_split ? Error(Errc::kStaleMap, name + " has split")
                                              : Error(Errc::kNotFound, name + " does not exist"));
   return false;
+}
+
+// A removed node never returns. But the map may be older than the node, so it is fetched once more.
+void Caller::OnMissingHolder(Call& call) {
+  call.refusal.error = Error(Errc::kUnavailable, "it was removed from the cluster");
+  if (!std::exchange(call.holder_missed, true)) return AwaitNewerMap(call);
+  FailLater(call, HolderUnreachable(call.destination.holder, call.refusal.error));
 }
 
 // A local replica first. Then the leader if one is known, else one replica after the other.
@@ -157,7 +159,7 @@ void Caller::SendAttempt(Call& call) {
     table_.fetcher().FetchInBackground();
     return Pause(call);
   }
-  if (Enqueue(call, target)) return;
+  if (AwaitOverdue(call, target) || Enqueue(call, target)) return;
   call.phase = Phase::kSent;
   call.queued_at = {};
   call.attempts.target = target;
@@ -165,6 +167,7 @@ void Caller::SendAttempt(Call& call) {
   ++call.attempts.since_pause;
   ++call.attempts.unanswered;
   const Instant now = executor_.Now();
+  call.attempts.awaited = {call.attempts.sent, target, now};
   const milliseconds left = std::max(std::chrono::ceil<milliseconds>(call.deadline - now), 1ms);
   RpcRequest request{.shard = call.destination.shard,
                      .timeout_ms = static_cast<std::uint64_t>(left.count()),
@@ -183,17 +186,6 @@ void Caller::SendAttempt(Call& call) {
                   self->OnResponse(id, attempt, target, std::move(response));
                   self->ReturnTicket(ticket, outcome);  // last, so that nothing overtakes the queue
                 });
-}
-
-// An early second attempt would use up a limited RetryPolicy while the first one may still succeed.
-Duration Caller::AttemptTimeout(const Call& call) const {
-  const RetryPolicy& retry = call.delivery.retry;
-  const unsigned silences = call.attempts.silences;
-  const bool hedges = options_.hedge_first_contact && silences < kMaxHedges &&
-                      !responded_.contains(call.attempts.target) && retry.max_attempts == 0 &&
-                      retry.when_outcome_unknown;
-  if (!hedges) return options_.attempt_timeout * std::min(1 + silences / 2, kMaxTimeoutFactor);
-  return std::min(std::max(call.delivery.timeout / 10, kMinHedgeDelay), options_.attempt_timeout);
 }
 
 void Caller::AwaitNewerMap(Call& call) {
@@ -230,7 +222,7 @@ void Caller::FailLater(Call& call, Error error) {
   });
 }
 
-// ---- responses and silence ----
+// ---- responses ----
 
 void Caller::OnResponse(std::uint64_t id, std::uint64_t attempt, NodeId target,
                         RpcResponse&& response) {
@@ -238,7 +230,8 @@ void Caller::OnResponse(std::uint64_t id, std::uint64_t attempt, NodeId target,
   if (call == nullptr) return;
   Attempts& attempts = call->attempts;
   const ShardId shard = call->destination.shard;
-  const bool is_latest = attempt == attempts.sent && call->phase == Phase::kSent;
+  const bool is_latest = attempt == attempts.awaited.number && call->phase == Phase::kSent;
+  std::erase_if(attempts.overdue, [attempt](const Attempt& one) { return one.number == attempt; });
   LearnFrom(*call, target, response);
   if (response.code == Errc::kOk) return OnResult(*call, is_latest, target, response);
   const Verdict verdict = VerdictOn(response.code);
@@ -282,6 +275,7 @@ void Caller::LearnFrom(const Call& call, NodeId target, const RpcResponse& respo
   }
   // The courier's own refusals have no map version.
   const bool from_node = served || response.map_version != 0;
+  if (from_node) probes_.OnResponse(target);
   if (options_.hedge_first_contact && from_node) responded_.insert(target);
   if (response.map_version > table_.map()->version) table_.fetcher().FetchInBackground();
 }
@@ -334,30 +328,6 @@ void Caller::OnRefusal(Call& call, const RpcResponse& response) {
   PauseOrGiveUp(call);
 }
 
-// The attempt may still be answered, and counts then. Meanwhile another one tries elsewhere.
-void Caller::OnSilence(Call& call) {
-  Attempts& attempts = call.attempts;
-  // A leader that serves similar requests is busy, not gone. Others would only redirect to it, and
-  // a second attempt would lengthen the queue in which the first one waits.
-  const LeaderHint& leader = table_.LeaderOf(call.destination.shard);
-  const std::optional<Instant> served = call.Writes() ? leader.wrote_at : leader.read_at;
-  if (served && leader.node == attempts.target && !call.Is(DeliveryMode::kPoll)) {
-    const Instant until = *served + options_.attempt_timeout;
-    if (until > executor_.Now()) return SetAlarm(call, until);
-  }
-  SOMETIMES(caller_attempt_silent);
-  attempts.silent = attempts.target;
-  ++attempts.silences;
-  attempts.since_pause = 0;
-  call.refusal = {.error = call.refusal.error, .cause = call.refusal.cause};
-  if (call.Is(DeliveryMode::kOpenSession)) {
-    SessionsOf(call.destination).refusal.error = NoResponseFrom(attempts.target);
-  }
-  table_.ForgetLeader(call.destination.shard, attempts.target);
-  table_.fetcher().FetchInBackground();
-  CountFailure(call) ? SendAttempt(call) : SetAlarm(call, kNever);
-}
-
 void Caller::Follow(Call& call, NodeId hint) {
   const Attempts& attempts = call.attempts;
   const ShardId shard = call.destination.shard;
@@ -385,29 +355,6 @@ bool Caller::CountFailure(Call& call) {
 void Caller::PauseOrGiveUp(Call& call) { CountFailure(call) ? Pause(call) : GiveUp(call); }
 
 // ---- the end of a call ----
-
-// The time or the attempts are used up. The last refusal says more than a plain timeout would.
-void Caller::GiveUp(Call& call) {
-  if (call.phase == Phase::kQueued && call.attempts.unanswered == 0) {
-    return Fail(call, {Errc::kBusy, "the shard leader is overloaded"});
-  }
-  Error reason = call.refusal.error;
-  if (reason == Errc::kOk && call.phase == Phase::kNeedsMap) reason = table_.MapError();
-  if (reason == Errc::kOk && call.phase == Phase::kNeedsSession) {
-    call.refusal = call.sessions->refusal;
-    if (call.refusal.error != Errc::kOk) reason = {Errc::kUnavailable, CauseOf(call.refusal.error)};
-  }
-  // A read that was refused as busy before is most likely waiting for the same reason.
-  if (call.attempts.unanswered > 0 && (call.Writes() || reason != Errc::kBusy)) {
-    SOMETIMES(caller_unanswered_to_the_end);
-    reason = NoResponseFrom(call.attempts.target);
-  }
-  // A read that was merely in a hurry says nothing about its node.
-  const bool unreachable = call.attempts.silences > 0 || call.attempts.unanswered == 0;
-  const Error error = TimeoutError(reason);
-  const bool lost = call.destination.holder && unreachable && error == Errc::kUnavailable;
-  Fail(call, lost ? HolderUnreachable(call.destination.holder, error) : error);
-}
 
 void Caller::Fail(Call& call, const Error& error) {
   OperationResult result = FailedOperation(error);

@@ -5,6 +5,8 @@
 // it once and repeats the first result. A write ends with kOutcomeUnknown if an attempt may have
 // been executed and none has returned a result. After any other error it was not executed.
 //
+// An overdue read is tried on other nodes. The same node gets it again only if that node is silent.
+//
 // A Caller must be owned by a shared_ptr, and closed before its courier or table is destroyed. All
 // calls and callbacks run on one executor. A callback may call any method, including Close.
 #pragma once
@@ -17,7 +19,9 @@
 #include <string>
 #include <unordered_map>
 #include <utility>
+#include <vector>
 
+#include "kv/routing/node_probes.h"
 #include "kv/routing/send_queue.h"
 #include "kv/routing/session_pool.h"
 #include "kv/routing/shard_request.h"
@@ -63,9 +67,16 @@ class Caller : public std::enable_shared_from_this<Caller> {
     bool opening = false;
     Refusal refusal;  // of the attempts to open it
   };
+  struct Attempt {
+    std::uint64_t number = 0;
+    NodeId node;
+    Instant sent;
+  };
   struct Attempts {
-    std::uint64_t sent = 0;   // only the response to the latest one decides what comes next
-    NodeId target;            // of the latest one
+    std::uint64_t sent = 0;
+    Attempt awaited;               // only its response decides what comes next
+    std::vector<Attempt> overdue;  // of a read of rows, without a response; one per node
+    NodeId target;                 // of the latest one
     NodeId local;             // was asked first because it is near, so it need not lead
     NodeId silent;            // did not respond in time, so redirects to it are not followed
     unsigned unanswered = 0;  // that may have been executed
@@ -86,6 +97,7 @@ class Caller : public std::enable_shared_from_this<Caller> {
     Timer alarm;
     bool located = false;  // `destination` is a shard that exists
     Destination destination;
+    bool holder_missed = false;  // a map has lacked the destination's holder
     Depth depth = 0;
     NodeId queued_at;
     // A write keeps these across a split, because both halves inherit the session.
@@ -99,6 +111,9 @@ class Caller : public std::enable_shared_from_this<Caller> {
     bool Writes() const {
       return Is(DeliveryMode::kWrite) || Is(DeliveryMode::kRelayedWrite) ||
              Is(DeliveryMode::kOpenSession);
+    }
+    bool ReadsRows() const {
+      return !Is(DeliveryMode::kPoll) && (destination.holder || request->OnlyReadsRows());
     }
     bool NearsItsDeadline(Instant now) const;
   };
@@ -118,10 +133,14 @@ class Caller : public std::enable_shared_from_this<Caller> {
   // These never end the call.
   void Advance(Call& call);
   bool Locate(Call& call);
+  void OnMissingHolder(Call& call);
   NodeId ChooseTarget(Call& call);
   std::vector<NodeId> Candidates(const Call& call) const;
   void SendAttempt(Call& call);
   Duration AttemptTimeout(const Call& call) const;
+  void NoteOverdue(Call& call);
+  bool AwaitOverdue(Call& call, NodeId node);
+  NodeId SlowNodeOf(const Call& call) const;
   void AwaitNewerMap(Call& call);
   void Pause(Call& call);
   void FailLater(Call& call, Error error);
@@ -157,6 +176,7 @@ class Caller : public std::enable_shared_from_this<Caller> {
   Courier& courier_;
   RoutingTable& table_;
   const CallerOptions options_;
+  NodeProbes probes_{executor_, courier_, options_.attempt_timeout};
   bool closed_ = false;
   std::unordered_map<std::uint64_t, Call> calls_;
   std::uint64_t last_id_ = 0;

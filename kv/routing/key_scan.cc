@@ -59,6 +59,7 @@ KeyScan::KeyScan(KeyRange range, std::uint32_t shards, bool count_only)
       order_{range_.reverse},
       count_only_(count_only),
       start_(FirstPosition(range_)),
+      limit_(range_.limit),
       cut_(range_.reverse ? range_.start : range_.end) {
   if (range_.shard || NamesOneShard(range_.prefix)) {
     unfinished_.push_back(range_.shard.value_or(ShardOf(range_.prefix, shards)));
@@ -99,10 +100,29 @@ void KeyScan::Follow(const ShardRanges& ranges) {
 // Only a whole round sets the cut. Before that, nearly every shard would seem to need more rows.
 void KeyScan::StartRoundIfIdle() {
   if (!waiting_.empty() || under_way_ > 0) return;
+  if (haste_ != Haste::kNone && !rows_.empty()) Shorten();
   for (const ShardId id : std::exchange(unfinished_, {})) {
     if (BeforeCut(StartOf(Find(id)))) waiting_.push_back(id);
   }
   round_shards_ = waiting_.size();
+}
+
+// Shards advance unevenly, so ending at once would drop most of the rows that were read.
+void KeyScan::Shorten() {
+  std::string passed = cut_;  // by all shards
+  for (const ShardId id : unfinished_) {
+    const std::string& start = StartOf(Find(id));
+    if (order_.Precedes(start, passed)) passed = start;
+  }
+  if (passed == cut_) return;  // the page is finished
+  while (haste_ == Haste::kEndNow && rows_.size() > 1 &&
+         !order_.KeyPrecedes(rows_.front().key, passed)) {
+    DropLast();
+  }
+  limit_ = static_cast<std::uint32_t>(rows_.size());
+  const std::string& last = rows_.front().key;
+  cut_ = order_.reverse ? last : KeyAbove(last);
+  cut_short_ = true;
 }
 
 std::vector<ShardId> KeyScan::TakeGroup(const Route& route) {
@@ -142,8 +162,8 @@ std::optional<ScanShardsRequest> KeyScan::Next(const Route& route) {
   request.prefix = range_.prefix;
   request.start = order_.reverse ? cut_ : start_;
   request.end = order_.reverse ? start_ : cut_;
-  request.max_rows = RowsToRequest(total_rows, range_.limit);
-  request.max_rows_per_shard = RowsToRequest(most_rows, range_.limit);
+  request.max_rows = RowsToRequest(total_rows, limit_);
+  request.max_rows_per_shard = RowsToRequest(most_rows, limit_);
   const std::size_t bytes = std::min(range_.max_bytes, kMaxScanBytes);
   request.max_bytes = std::max<std::size_t>(1, bytes * request.shards.size() / round_shards_);
   request.keys_only = range_.keys_only;
@@ -200,7 +220,7 @@ void KeyScan::TakePage(Shard& shard, ShardPage page) {
   count_ = (DECREE_BUG(COUNT_KEEPS_LAST_PAGE) ? 0 : count_) + page.count;
   if (!page.next) return;
   shard.start = *std::move(page.next);
-  shard.expected_rows = 2.0 * RowsToRequest(shard.expected_rows, range_.limit);
+  shard.expected_rows = 2.0 * RowsToRequest(shard.expected_rows, limit_);
   shard.failures = 0;
   unfinished_.push_back(shard.id);
 }
@@ -216,7 +236,7 @@ void KeyScan::Keep(ScanRow row) {
   bytes_ += ScanBytes(row);
   rows_.push_back(std::move(row));
   std::push_heap(rows_.begin(), rows_.end(), ByKey(order_));
-  while (rows_.size() > range_.limit || (bytes_ > range_.max_bytes && rows_.size() > 1)) {
+  while (rows_.size() > limit_ || (bytes_ > range_.max_bytes && rows_.size() > 1)) {
     DropLast();
   }
 }

@@ -38,6 +38,14 @@ namespace decree {
 
 inline constexpr std::size_t kScanPagesAtOnce = 16;  // pending requests of one scan
 
+// After which part of its timeout a page stops growing. A list of keys needs that, because it reads
+// their values, however large they are.
+enum class PageTime : std::uint8_t {
+  kHalf,
+  kEighth,
+  kUnlimited,  // each of its requests has the whole timeout
+};
+
 struct KeyRange {
   std::string prefix;                     // only keys that start with it
   std::string start;                      // inclusive; empty: from the first
@@ -51,6 +59,7 @@ struct KeyRange {
   std::optional<ShardId> shard = {};  // only the keys of this root, however it has split
   std::vector<ShardId> except = {};   // but not of these parts of it
   bool with_sum = false;              // of a count: also the RecordSum
+  PageTime page_time = PageTime::kHalf;
 };
 // kInvalidArgument or kTooLarge, naming the field.
 Status CheckLimits(const KeyRange& range);
@@ -82,6 +91,13 @@ class KeyScan {
   Status Take(const ScanShardsRequest& request, ScanShardsResult result);
   // Instead of Take: none of its shards was read.
   void Retry(const ScanShardsRequest& request);
+  // Shortens the page when the round ends, but never to no row.
+  enum class Haste : std::uint8_t {
+    kNone,
+    kNoMoreRows,  // to as many rows as it has then; earlier ones may still replace them
+    kEndNow,      // to the rows that all shards have passed
+  };
+  void Hurry(Haste haste) { haste_ = haste; }
   bool finished() const { return waiting_.empty() && under_way_ == 0; }
 
   std::uint64_t count() const { return count_; }  // so far, if it only counts
@@ -105,6 +121,7 @@ class KeyScan {
   std::vector<ShardId> TakeGroup(const Route& route);
   void TakePage(Shard& shard, ShardPage page);
   void StartRoundIfIdle();
+  void Shorten();
   void Keep(ScanRow row);
   void DropLast();
 
@@ -112,6 +129,8 @@ class KeyScan {
   const ScanOrder order_;
   const bool count_only_;
   const std::string start_;  // the position where it begins
+  std::uint32_t limit_;      // of the range, until it is shortened
+  Haste haste_ = Haste::kNone;
   FlatMap<std::uint64_t, Shard> shards_;  // by id
   std::deque<ShardId> waiting_;      // to be requested in this round
   std::vector<ShardId> unfinished_;  // for the next round, unless the cut falls below them

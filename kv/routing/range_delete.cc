@@ -35,6 +35,8 @@ RangeDelete::RangeDelete(OperationRunner& runner, const Operation& deletion)
   DECREE_CHECK(!range_.prefix.empty());
   range_.limit = kDeletedKeysPerPage;
   range_.keys_only = true;
+  // A delete reads the row that it removes, so the batches of a page read as much as its scan.
+  range_.page_time = PageTime::kEighth;
   range_.consistency = Consistency::kLinearizable;
 }
 

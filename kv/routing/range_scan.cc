@@ -39,6 +39,7 @@ RangeScan::RangeScan(OperationRunner& runner, const Operation& scan, Instant& pe
       range_(scan.range),
       snapshot_(scan.snapshot),
       count_only_(scan.kind == OperationKind::kCount),
+      began_(runner.executor().Now()),
       timeout_(scan.timeout),
       retry_(scan.retry),
       per_shard_until_(per_shard_until) {
@@ -102,6 +103,13 @@ void RangeScan::Continue() {
   if (keys_->finished()) Finish(std::move(served_));
 }
 
+KeyScan::Haste RangeScan::HasteNow() const {
+  const Duration allowed = timeout_ / (range_->page_time == PageTime::kHalf ? 2 : 8);
+  const Duration spent = runner().executor().Now() - began_;
+  if (TimesEachRequest() || spent < allowed) return KeyScan::Haste::kNone;
+  return spent < allowed + allowed / 2 ? KeyScan::Haste::kNoMoreRows : KeyScan::Haste::kEndNow;
+}
+
 // Without a leader to go to, shards with the same voters travel together: whichever of them gets
 // the request can serve a stale read of all, or name their leaders.
 std::optional<std::uint64_t> RangeScan::RouteOf(ShardId shard) const {
@@ -116,7 +124,7 @@ std::optional<std::uint64_t> RangeScan::RouteOf(ShardId shard) const {
 }
 
 ShardRequestPtr RangeScan::MakeRequest(const ScanShardsRequest& request) const {
-  const Duration timeout = count_only_ ? timeout_ : TimeLeft();
+  const Duration timeout = TimesEachRequest() ? timeout_ : TimeLeft();
   if (!per_shard_) {
     ShardRequestPtr scan = MakeScanShardsRequest(request, timeout, retry_);
     if (!snapshot_) return scan;
@@ -152,6 +160,7 @@ void RangeScan::OnPages(const ScanShardsRequest& request, bool per_shard,
     result.scan_shards.pages.front().epoch = result.epoch;
   }
   NoteServers(request, result);
+  keys_->Hurry(HasteNow());
   const Status taken = keys_->Take(request, std::move(result.scan_shards));
   taken ? Continue() : Finish(FailedOperation(taken.error()));
 }

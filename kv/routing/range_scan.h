@@ -1,5 +1,6 @@
 // A scan or count of all shards. KeyScan decides what to request, and this class sends the
 // requests. Those of a scan share its deadline, and each one of a count has the whole timeout.
+// A page that takes long is shortened (PageTime).
 #pragma once
 
 #include <memory>
@@ -21,6 +22,8 @@ class RangeScan final : public CompositeOperation {
   void OnEnd(OperationResult& result) override;
   const ShardRanges& ranges() const;
   void Continue();
+  bool TimesEachRequest() const { return count_only_ || range_->page_time == PageTime::kUnlimited; }
+  KeyScan::Haste HasteNow() const;
   std::optional<std::uint64_t> RouteOf(ShardId shard) const;
   ShardRequestPtr MakeRequest(const ScanShardsRequest& request) const;
   void OnPages(const ScanShardsRequest& request, bool per_shard, OperationResult&& result);
@@ -29,6 +32,7 @@ class RangeScan final : public CompositeOperation {
   const std::shared_ptr<const KeyRange> range_;
   const std::shared_ptr<const ReadSnapshotId> snapshot_;  // may be null
   const bool count_only_;
+  const Instant began_;
   const Duration timeout_;
   const RetryPolicy retry_;
   Instant& per_shard_until_;

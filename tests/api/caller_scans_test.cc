@@ -125,7 +125,8 @@ TEST_F(CallerScansTest, CancellingOrClosingEndsItsRequests) {
 }
 
 TEST_F(CallerScansTest, SilentNodesFailItAtItsDeadline) {
-  courier_.on_call = nullptr;
+  caller_->OfferMap(map_);
+  courier_.on_call = courier_.on_map = nullptr;
   const OperationResult result = Scan();
   EXPECT_EQ(result.code, Errc::kUnavailable);
   EXPECT_TRUE(result.detail.starts_with("no response from node")) << result.detail;

@@ -198,6 +198,7 @@ Operation ToOperation(const ScanQuery& query) {
   range.keys_only = true;
   range.limit = kMaxRangeKeys;
   range.max_bytes = kMaxRangeKeys * kMaxKeyBytes;
+  range.page_time = PageTime::kUnlimited;
   return ToOperation(std::move(range), query.timeout);
 }
 
