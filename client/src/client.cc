@@ -169,6 +169,16 @@ Result<ScanPage> ScanAndWait(const StatePtr& state, const ScanOptions& options,
   return LaunchAndWait<ScanPage>(state, ScanCall{options});
 }
 
+// A seek often wants one row, so the default page size is reached in steps. Any other size is the
+// caller's choice. `previous_rows` is 0 for the first page.
+std::uint32_t NextPageRows(std::uint32_t limit, std::size_t previous_rows) {
+  constexpr std::size_t kFirstRows = 4;
+  constexpr std::size_t kGrowth = 8;
+  if (limit != ScanOptions().limit) return limit;
+  const std::size_t rows = std::clamp<std::size_t>(kGrowth * previous_rows, kFirstRows, limit);
+  return static_cast<std::uint32_t>(rows);
+}
+
 // Where there is no answer, each of the `count` keys has the reason.
 template <class T, class Call>
 std::vector<Result<T>> LaunchManyAndWait(const StatePtr& state, std::size_t count, Call call) {
@@ -501,7 +511,10 @@ void RowRange::Advance() {
   while (next_ == page_.rows.size()) {
     if (page_.complete) return;
     next_ = 0;
+    const std::uint32_t limit = options_.limit;
+    options_.limit = detail::NextPageRows(limit, page_.rows.size());
     auto page = detail::ScanAndWait(state_, options_, std::exchange(page_.rows, {}));
+    options_.limit = limit;
     if (!page) {
       page_ = {.rows = {}, .complete = true};
       current_ = page.error();

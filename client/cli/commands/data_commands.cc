@@ -26,6 +26,7 @@ struct WriteArgs {
   std::optional<std::string> ttl;
   std::optional<std::uint64_t> if_version;
   bool if_absent = false;
+  bool dry_run = false;
 };
 
 Result<std::string> KeyOf(const KeyArgs& args) {
@@ -293,10 +294,11 @@ int Del(Context& context, const WriteArgs& args) {
   return kExitOk;
 }
 
-int DelByPrefix(Context& context, const KeyArgs& args) {
-  const auto prefix = KeyOf(args);
+int DelByPrefix(Context& context, const WriteArgs& args) {
+  const auto prefix = KeyOf(args.key);
   if (!prefix) return context.Fail(prefix.error());
   if (prefix->empty()) return context.FailWith(kExitUsage, "--prefix must not be empty");
+  if (args.dry_run) return PrintKeyCount(context, "count", context.db().Count({.prefix = *prefix}));
   return PrintKeyCount(context, "deleted", context.db().DelPrefix(*prefix));
 }
 
@@ -360,11 +362,14 @@ void AddDel(CLI::App& app, Context& context) {
                      ->type_name("PREFIX")
                      ->excludes(key)
                      ->excludes(version);
+  del->add_flag("--dry-run", args->dry_run,
+                "With --prefix, print the number of keys and delete none.")
+      ->needs(prefix);
   del->callback([&context, args, key, prefix] {
     const bool by_prefix = prefix->count() > 0;
     if (!by_prefix && key->count() == 0) throw CLI::RequiredError("KEY or --prefix");
     context.run = [args, by_prefix](Context& c) {
-      return by_prefix ? DelByPrefix(c, args->key) : Del(c, *args);
+      return by_prefix ? DelByPrefix(c, *args) : Del(c, *args);
     };
   });
 }
