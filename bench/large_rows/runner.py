@@ -6,9 +6,9 @@ from typing import NamedTuple
 
 from . import (bulk, bulk_options, busy_watch, capacity, contention, distance, embedded, expiry,
                failover, floor, harness, http_rates, idle, large_shard, memory, move, native,
-               overload, peers, placement, python_writes, range_commit, ranges, rates, read_leases,
-               rebalance, request_cpu, restart, restore, scale_out, small, snapshots, space, split,
-               tail, tenfold, tombstones, watch, weak_node)
+               overload, peers, placement, python_writes, range_commit, ranges, rates, read_cost,
+               read_leases, rebalance, request_cpu, restart, restore, scale_out, small, snapshots,
+               space, split, tail, tenfold, tombstones, watch, weak_node)
 from .rebalance import Scenario
 from .report import Figure, Report, number
 from .subject import Step, Subject
@@ -69,6 +69,8 @@ ROWS = {
     "put": Row(rates.PUTS, filled=True, max_rounds=None),
     "range": Row((ranges.measure,), filled=True, max_rounds=None, default=False),
     "range-commit": Row((range_commit.measure,), max_rounds=None, default=False),
+    "read-bytes": Row((read_cost.bytes_read,), default=False),
+    "seek": Row((read_cost.seek,), default=False),
     "wrk": Row((rates.beside_wrk,), filled=True, max_rounds=None, default=False),
     "overload": Row((overload.measure,), filled=True),
     "import": Row((rates.import_existing,), filled=True, max_rounds=2),

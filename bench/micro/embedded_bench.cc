@@ -136,6 +136,17 @@ void RunInFlight(benchmark::State& state, bool puts) {
   state.SetItemsProcessed(state.iterations());
 }
 
+// Reads the first row from a key on, as a port of RocksDB's Seek does. state.range(0) is the limit.
+void RunSeek(benchmark::State& state, const Contender* contender) {
+  SelectStore(state, *contender);
+  const Client& db = static_cast<DecreeStore*>(current_store)->client();
+  const auto limit = static_cast<std::uint32_t>(state.range(0));
+  for ([[maybe_unused]] auto iteration : state) {
+    RowRange rows = db.Rows({.start = AnyKey(), .limit = limit, .read = {std::chrono::minutes(1)}});
+    Require(rows.begin() != rows.end() && (*rows.begin()).has_value(), "seek a key");
+  }
+}
+
 template <class... Arguments>
 auto* AddCase(const std::string& name, Arguments... arguments) {
   // NOLINTNEXTLINE(clang-analyzer-cplusplus.NewDeleteLeaks): the library owns it
@@ -152,6 +163,11 @@ bool AddEmbeddedCases() {
   AddCase("EmbeddedBlockingGet", RunWorkload, &kSmallDecree, get);
   AddCase("RocksAlone/Get", RunWorkload, &kSmallRocks, get);
   AddCase("RocksAlone/SyncedPut", RunWorkload, &kSmallRocks, put)->Threads(1)->Threads(64);
+  for (const Contender& contender : kContenders) {
+    const std::string name = contender.name;
+    if (name != "decree-1" && name != "decree-64") continue;
+    AddCase("EmbeddedSeek/" + name, RunSeek, &contender)->Arg(1)->Arg(ScanOptions().limit);
+  }
   for (const Workload& workload : kWorkloads) {
     for (std::size_t round = 0; round < FromEnvironment("DECREE_BENCH_ROUNDS", 1); ++round) {
       for (const Contender& contender : kContenders) {
