@@ -20,6 +20,7 @@
 #include "decree/client_backend.h"
 #include "kv/base/host_process.h"
 #include "kv/base/process_exit.h"
+#include "kv/routing/key_scan.h"
 #include "kv/routing/operation.h"
 #include "kv/routing/read_snapshots.h"
 
@@ -29,6 +30,7 @@ namespace detail {
 struct ClientState {
   std::shared_ptr<ClientBackend> backend;
   std::chrono::milliseconds timeout{};
+  bool reads_snapshot = false;
   std::mutex mutex;
   std::map<std::uint64_t, std::weak_ptr<Run>> runs;  // by call, those that have ended too
   const std::shared_ptr<TransactThreads> transact_threads = std::make_shared<TransactThreads>();
@@ -169,12 +171,22 @@ Result<ScanPage> ScanAndWait(const StatePtr& state, const ScanOptions& options,
   return LaunchAndWait<ScanPage>(state, ScanCall{options});
 }
 
+bool IsWithinOneTag(const ScanOptions& options) {
+  KeyRange range{.prefix = options.prefix, .start = options.start, .end = options.end};
+  NarrowToTag(range);
+  return NamesOneShard(range.prefix);
+}
+
 // A seek often wants one row, so the default page size is reached in steps. Any other size is the
-// caller's choice. `previous_rows` is 0 for the first page.
-std::uint32_t NextPageRows(std::uint32_t limit, std::size_t previous_rows) {
+// caller's choice. A page of one tag shows one instant, which callers rely on, so it stays whole
+// outside a snapshot. `previous_rows` is 0 for the first page.
+std::uint32_t NextPageRows(const ClientState& state, const ScanOptions& options,
+                           std::size_t previous_rows) {
   constexpr std::size_t kFirstRows = 4;
   constexpr std::size_t kGrowth = 8;
+  const std::uint32_t limit = options.limit;
   if (limit != ScanOptions().limit) return limit;
+  if (!state.reads_snapshot && IsWithinOneTag(options)) return limit;
   const std::size_t rows = std::clamp<std::size_t>(kGrowth * previous_rows, kFirstRows, limit);
   return static_cast<std::uint32_t>(rows);
 }
@@ -512,7 +524,7 @@ void RowRange::Advance() {
     if (page_.complete) return;
     next_ = 0;
     const std::uint32_t limit = options_.limit;
-    options_.limit = detail::NextPageRows(limit, page_.rows.size());
+    options_.limit = detail::NextPageRows(*state_, options_, page_.rows.size());
     auto page = detail::ScanAndWait(state_, options_, std::exchange(page_.rows, {}));
     options_.limit = limit;
     if (!page) {
@@ -532,6 +544,11 @@ Result<ScanPage> Client::ScanShard(std::uint32_t shard, ScanOptions options) con
 
 Result<Snapshot> Client::TakeSnapshot(SnapshotOptions options) const {
   return detail::LaunchAndWait<Snapshot>(state_, detail::TakeSnapshotCall{std::move(options)});
+}
+
+Snapshot::Snapshot(std::shared_ptr<const Client> reader, std::string id)
+    : reader_(std::move(reader)), id_(std::move(id)) {
+  reader_->state_->reads_snapshot = true;
 }
 
 Status Snapshot::Release() const {

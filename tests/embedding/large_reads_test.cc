@@ -79,15 +79,19 @@ TEST_F(LargeReadsTest, OnlyTheValuesThatAreReturnedAreLoaded) {
   EXPECT_LT(BytesReadBy(all_rows), kKeys * value.size() * 3 / 2);
 }
 
-TEST_F(LargeReadsTest, ThePagesOfAnIteratorGrowUnlessTheirSizeIsChosen) {
+TEST_F(LargeReadsTest, ThePagesOfAnIteratorGrowUnlessTheyHaveAChosenSizeOrOneTag) {
   const Client db = Open(1);
   WriteBatch batch;
-  for (std::size_t i = 0; i < kKeys; ++i) batch.Put("a" + KeyAt(i), "").Put("b" + KeyAt(i), "");
+  for (std::size_t i = 0; i < kKeys; ++i) {
+    for (const char* prefix : {"a", "b", "{c}", "{d}"}) batch.Put(prefix + KeyAt(i), "");
+  }
   ASSERT_TRUE(db.Batch(batch, {.timeout = kPatience}));
   const ReadOptions read{.timeout = kPatience};
   using Sizes = std::vector<std::size_t>;
   EXPECT_EQ(PageSizes(db, db.Rows({.prefix = "a", .read = read})), (Sizes{4, 32, 14}));
   EXPECT_EQ(PageSizes(db, db.Rows({.prefix = "b", .limit = 30, .read = read})), (Sizes{30, 19}));
+  EXPECT_EQ(PageSizes(db, db.Rows({.prefix = "{c}", .read = read})), Sizes{kKeys});
+  EXPECT_EQ(PageSizes(db, db.Rows({.start = "{d}0", .end = "{d}9", .read = read})), Sizes{kKeys});
 }
 
 }  // namespace

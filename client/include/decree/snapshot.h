@@ -42,8 +42,7 @@ struct SnapshotOptions {  // of Client::TakeSnapshot
 class Snapshot {
  public:
   // For Client::TakeSnapshot.
-  Snapshot(std::shared_ptr<const Client> reader, std::string id)
-      : reader_(std::move(reader)), id_(std::move(id)) {}
+  Snapshot(std::shared_ptr<const Client> reader, std::string id);
 
   const std::string& id() const { return id_; }  // for ?snapshot= over HTTP
   // Ends it now, and waits up to a second until the nodes know. For a program that exits next.
