@@ -52,6 +52,9 @@ def test_every_node_lists_and_releases_them(cluster):
                    for snapshot in listed["snapshots"]), f"{listed}")
     lines = run(cluster, "snapshot", "list").stdout.decode().splitlines()
     expect({line.split("\t")[0] for line in lines} == {whole, tagged, part}, f"{lines}")
+    results(first, puts("new"))
+    exported = run(cluster, "export", "-", "--snapshot-id", whole).stdout
+    expect([json.loads(line)["value"] for line in exported.splitlines()] == ["old"] * 12, exported)
 
     for arguments in ([], [whole, "junk"], [whole, "--all"]):
         run(cluster, "snapshot", "release", *arguments, status=2)
