@@ -440,6 +440,12 @@ bool MemDisk::DamageRow(ShardId shard, const std::string& row) {
   return false;
 }
 
+bool MemDisk::HasDamagedRow(ShardId shard) const {
+  const std::lock_guard lock(impl_->core->mutex);
+  return std::ranges::any_of(impl_->core->image.damaged_rows,
+                             [shard](const auto& entry) { return entry.first.shard == shard; });
+}
+
 void MemDisk::DamageNextSnapshot() {
   const std::lock_guard lock(impl_->core->mutex);
   impl_->core->damage_next_snapshot = true;

@@ -79,6 +79,7 @@ class MemDisk : public Disk {
   bool DamageRows(Random& random);  // some row of some open replica; false: there is none
   // An empty row makes one read fail, and harms nothing. False: the shard has no open replica.
   bool DamageRow(ShardId shard, const std::string& row);
+  bool HasDamagedRow(ShardId shard) const;  // until its rows are replaced
   void DamageNextSnapshot();
   void DamageScratchFiles();
   void RefuseScratchWrites(int count);  // with kBusy

@@ -170,9 +170,15 @@ class LastGoodReplicaRun {
     return DecodeResponse<Method::kRead>(*response);
   }
 
+  // A follower that falls behind may get a transfer before it ever reads its damaged row.
+  bool HasNewRows(MachineId at) {
+    if (CountRepairs(cluster_, at) > 0) return true;
+    return !NeedsFiles(with_.finder) && !cluster_.node(at).disk(0).HasDamagedRow(kRepairedShard);
+  }
+
   Nanos AwaitRepairs() {
     for (const MachineId at : damaged_) {
-      while (CountRepairs(cluster_, at) == 0 && passes()) {
+      while (!HasNewRows(at) && passes()) {
         if (world_.now() - detected_at_ > kRepairTarget)
           world_.Fail("the replica on node " + std::to_string(at) + " is not repaired in time");
         world_.RunFor(50 * kMillis);

@@ -38,5 +38,9 @@ TEST_P(LastGoodReplicaTest, RepairsTheOthersInTime) {
   RecordProperty("repair_ms", static_cast<int>(outcome.took / kMillis));
 }
 
+TEST(LastGoodReplicaSeedTest, ATransferMayReplaceADamagedRowThatWasNeverRead) {
+  EXPECT_EQ(CheckLastGoodReplica(DrawLastGoodReplicaCase(1955572494)).problem, "");
+}
+
 }  // namespace
 }  // namespace decree::sim

@@ -58,6 +58,7 @@ class MemSimDisk : public SimDisk {
   bool DamageRow(ShardId shard, const std::string& row) override {
     return disk_->DamageRow(shard, row);
   }
+  bool HasDamagedRow(ShardId shard) const override { return disk_->HasDamagedRow(shard); }
   void DamageNextSnapshot() override { disk_->DamageNextSnapshot(); }
   void SetFull(bool full) override { disk_->SetFull(full); }
   void SetPressure(store::SpacePressure pressure) override {

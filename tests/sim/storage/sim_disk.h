@@ -75,6 +75,7 @@ class SimDisk {
   virtual void DamageNextSnapshot() = 0;
   // Only on a disk in memory.
   virtual bool DamageRow(ShardId /*shard*/, const std::string& /*row*/) { return false; }
+  virtual bool HasDamagedRow(ShardId /*shard*/) const { return false; }
   // Harms each such file of the shard. False: there is none, as on a disk in memory.
   virtual bool DamageFiles(ShardId /*shard*/, std::string_view /*suffix*/, FileDamage /*damage*/) {
     return false;
