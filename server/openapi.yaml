@@ -118,7 +118,8 @@ paths:
       operationId: scan
       summary: Scan or count keys in key order across all shards
       description: >-
-        Within a page, the items of each shard come from one point in time. For one instant across
+        If the range lies in one shard, the items of a page come from one point in time. With
+        `keys_only`, that holds while their values total less than 8 MiB. For one instant across
         shards and pages, pass `snapshot`. A page may hold fewer items than `limit`; only `complete` marks the
         end of the scan. With `Accept-Encoding: gzip`, pages of 1 KiB or more are compressed.
       parameters:

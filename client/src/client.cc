@@ -18,6 +18,7 @@
 #include "client/src/transact_run.h"
 #include "client/src/watch_run.h"
 #include "decree/client_backend.h"
+#include "kv/api/shard_ranges.h"
 #include "kv/base/host_process.h"
 #include "kv/base/process_exit.h"
 #include "kv/routing/key_scan.h"
@@ -171,22 +172,27 @@ Result<ScanPage> ScanAndWait(const StatePtr& state, const ScanOptions& options,
   return LaunchAndWait<ScanPage>(state, ScanCall{options});
 }
 
-bool IsWithinOneTag(const ScanOptions& options) {
+// A page of one shard shows one instant. A caller may rely on that, unless its range is open-ended.
+bool MayNeedOneInstant(const ClientState& state, const ScanOptions& options) {
+  if (state.reads_snapshot) return false;
   KeyRange range{.prefix = options.prefix, .start = options.start, .end = options.end};
   NarrowToTag(range);
-  return NamesOneShard(range.prefix);
+  if (NamesOneShard(range.prefix)) return true;
+  const bool from_a_key = options.reverse ? !options.end.empty() : !options.start.empty();
+  const bool to_a_key = options.reverse ? !options.start.empty() : !options.end.empty();
+  if (from_a_key && !to_a_key && options.prefix.empty()) return false;
+  const std::shared_ptr<const ShardRanges> known = state.backend->KnownRanges();
+  return !known || known->roots() + known->splits() == 1;
 }
 
 // A seek often wants one row, so the default page size is reached in steps. Any other size is the
-// caller's choice. A page of one tag shows one instant, which callers rely on, so it stays whole
-// outside a snapshot. `previous_rows` is 0 for the first page.
+// caller's choice. `previous_rows` is 0 for the first page.
 std::uint32_t NextPageRows(const ClientState& state, const ScanOptions& options,
                            std::size_t previous_rows) {
   constexpr std::size_t kFirstRows = 4;
   constexpr std::size_t kGrowth = 8;
   const std::uint32_t limit = options.limit;
-  if (limit != ScanOptions().limit) return limit;
-  if (!state.reads_snapshot && IsWithinOneTag(options)) return limit;
+  if (limit != ScanOptions().limit || MayNeedOneInstant(state, options)) return limit;
   const std::size_t rows = std::clamp<std::size_t>(kGrowth * previous_rows, kFirstRows, limit);
   return static_cast<std::uint32_t>(rows);
 }

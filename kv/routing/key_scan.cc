@@ -100,7 +100,11 @@ void KeyScan::Follow(const ShardRanges& ranges) {
 // Only a whole round sets the cut. Before that, nearly every shard would seem to need more rows.
 void KeyScan::StartRoundIfIdle() {
   if (!waiting_.empty() || under_way_ > 0) return;
-  if (haste_ != Haste::kNone && !rows_.empty()) Shorten();
+  // The page of one shard shows one instant only if it comes from one read. That read may end early
+  // at expired rows. A list of keys goes on, because its callers expect whole pages.
+  const bool one_read = (shards_.size() == 1 || NamesOneShard(range_.prefix)) && !range_.shard &&
+                        !range_.keys_only && range_.page_time != PageTime::kUnlimited;
+  if ((haste_ != Haste::kNone || one_read) && !rows_.empty()) Shorten();
   for (const ShardId id : std::exchange(unfinished_, {})) {
     if (BeforeCut(StartOf(Find(id)))) waiting_.push_back(id);
   }

@@ -1,5 +1,6 @@
 // A lower bound on the expiry times in a shard's expiry index. It tells when the next purge is due
-// and where it starts, and never changes a result, so replicas may have different bounds.
+// and where it starts, and whether a count may skip values. Any true bound gives the same results,
+// so replicas may have different ones.
 //
 // A purge reads the index only up to its own time. Any number of deleted rows can follow, one for
 // each TTL that was renewed, so the next live row is searched separately, on any thread.

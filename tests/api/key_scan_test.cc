@@ -307,5 +307,20 @@ TEST(CursorTest, WhatWasMadeUpIsNone) {
   }
 }
 
+TEST(KeyScanTest, ThePageOfOneShardComesFromOneReadUnlessItListsKeys) {
+  for (const bool keys_only : {false, true}) {
+    KeyScan scan({.prefix = "{t}", .keys_only = keys_only}, 4);
+    const auto request = scan.Next([](ShardId) { return std::optional<std::uint64_t>(0); });
+    ScanShardsResult result;
+    result.pages.emplace_back().rows.push_back({"{t}a", "v", 1});
+    result.pages.back().next = "{t}m";
+    ASSERT_TRUE(scan.Take(*request, std::move(result)));
+    EXPECT_EQ(scan.finished(), !keys_only);
+    if (scan.finished()) {
+      EXPECT_FALSE(scan.TakeResult().complete);
+    }
+  }
+}
+
 }  // namespace
 }  // namespace decree

@@ -79,19 +79,27 @@ TEST_F(LargeReadsTest, OnlyTheValuesThatAreReturnedAreLoaded) {
   EXPECT_LT(BytesReadBy(all_rows), kKeys * value.size() * 3 / 2);
 }
 
-TEST_F(LargeReadsTest, ThePagesOfAnIteratorGrowUnlessTheyHaveAChosenSizeOrOneTag) {
+TEST_F(LargeReadsTest, ThePagesOfAnIteratorGrowUnlessTheyHaveAChosenSizeOrShowOneInstant) {
   const Client db = Open(1);
   WriteBatch batch;
   for (std::size_t i = 0; i < kKeys; ++i) {
-    for (const char* prefix : {"a", "b", "{c}", "{d}"}) batch.Put(prefix + KeyAt(i), "");
+    for (const char* prefix : {"a", "b", "{c}", "{d}", "{e}"}) batch.Put(prefix + KeyAt(i), "");
   }
   ASSERT_TRUE(db.Batch(batch, {.timeout = kPatience}));
   const ReadOptions read{.timeout = kPatience};
   using Sizes = std::vector<std::size_t>;
-  EXPECT_EQ(PageSizes(db, db.Rows({.prefix = "a", .read = read})), (Sizes{4, 32, 14}));
+  EXPECT_EQ(PageSizes(db, db.Rows({.start = "{e}", .read = read})), (Sizes{4, 32, 14}));
+  EXPECT_EQ(PageSizes(db, db.Rows({.prefix = "a", .read = read})), Sizes{kKeys});
   EXPECT_EQ(PageSizes(db, db.Rows({.prefix = "b", .limit = 30, .read = read})), (Sizes{30, 19}));
   EXPECT_EQ(PageSizes(db, db.Rows({.prefix = "{c}", .read = read})), Sizes{kKeys});
   EXPECT_EQ(PageSizes(db, db.Rows({.start = "{d}0", .end = "{d}9", .read = read})), Sizes{kKeys});
+}
+
+TEST_F(LargeReadsTest, ThePagesOfAPrefixGrowInSeveralShards) {
+  const Client db = Open(2);
+  for (std::size_t i = 0; i < kKeys; ++i) ASSERT_TRUE(db.Put(KeyAt(i), "", {.timeout = kPatience}));
+  EXPECT_EQ(PageSizes(db, db.Rows({.prefix = "1", .read = {.timeout = kPatience}})),
+            (std::vector<std::size_t>{4, 32, 14}));
 }
 
 }  // namespace

@@ -19,11 +19,15 @@ def test_pages_start_small_and_grow_unless_the_caller_names_a_size(cluster):
             fill(db, *NAMES[first:first + 500])
         with db.snapshot() as snapshot:
             for reader in (db, snapshot):
-                for options, pages in (({}, [16, 128, 1000, 1000]), ({"page_size": 900}, [900] * 2),
+                for options, pages in (({"start": NAMES[0]}, [16, 128, 1000, 1000]),
+                                       ({"page_size": 900}, [900] * 2),
                                        ({"limit": 1200}, [1000, 200])):
                     limits.clear()
                     equal(keys(reader.scan(**options)), NAMES[:options.get("limit")])
                     equal(limits, pages)
+        limits.clear()
+        equal(keys(db.scan()), NAMES)
+        equal(limits, [1000] * 2)  # so that up to 1,000 keys of one shard show one instant
 
 
 def test_a_short_page_does_not_end_a_scan(cluster):

@@ -294,10 +294,10 @@ class Client {
   std::vector<Result<Version>> MultiWrite(std::vector<KeyWrite> writes,
                                           MultiWriteOptions options = {}) const;
 
-  // A page of the rows of all shards, in key order. The rows of one shard are as they were at one
-  // moment, those of different shards and pages each at their own: a key that is there all the time
-  // is seen, one that is written meanwhile may be. Asks every shard, unless the prefix holds a
-  // whole {tag}; for a dump of everything ScanShard costs less.
+  // A page of the rows of all shards, in key order. A page of a range in one shard is of one
+  // moment. Otherwise a shard may be read several times: a key that is there all the time is seen,
+  // one that is written meanwhile may be. Asks every shard, unless the prefix holds a whole {tag};
+  // for a dump of everything ScanShard costs less.
   Result<ScanPage> Scan(ScanOptions options = {}) const;
   // The same rows without paging: for (auto& row : db.Rows({.prefix = "a/"})). See decree/scan.h.
   RowRange Rows(ScanOptions options = {}) const;

@@ -52,7 +52,8 @@ struct ScanOptions {     // which rows; all conditions hold together
   std::string after{};   // only keys that follow it in the order of the scan
   // Rows of a page, 1..10,000. A page ends earlier where its keys and values reach 4 MiB, or if
   // reading takes long, but not before its first row. With this default, the pages of Client::Rows
-  // start at 4 rows and grow. Those within a {tag} do so only in a snapshot.
+  // start at 4 rows and grow. They stay whole if a bounded range lies in one shard, as a {tag}
+  // does, because such a page shows one instant.
   std::uint32_t limit = 1000;
   bool keys_only = false;  // the values are left empty
   ReadOptions read{};      // its timeout is that of a whole page

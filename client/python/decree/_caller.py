@@ -16,6 +16,13 @@ _FIRST_PAGE_ROWS = 16  # A loop that ends early has then fetched little in vain.
 _PAGE_GROWTH = 8
 
 
+def _may_need_one_instant(query: Query) -> bool:
+    """A page of one shard shows one instant. A caller may rely on that for a bounded range."""
+    first, last = ("end", "start") if query.get("reverse") else ("start", "end")
+    is_seek = query.get(first) and not query.get(last) and not query.get("prefix")
+    return "snapshot" not in query and not is_seek
+
+
 def checked_timeout(timeout: float) -> float:
     if not 0 < (seconds := timeout_seconds(timeout)) <= _MAX_TIMEOUT_S:
         raise ValueError(f"timeout must be above 0 and at most {_MAX_TIMEOUT_S} seconds, "
@@ -42,7 +49,8 @@ class Caller(NamedTuple):
                    page_size: int | None) -> AsyncIterator[Item]:
         wanted, cursor = rows_wanted(limit), None
         largest = PAGE_ROWS if page_size is None else to_int(page_size, "page_size")
-        size = _FIRST_PAGE_ROWS if limit is None and page_size is None else largest
+        grows = limit is None and page_size is None and not _may_need_one_instant(query)
+        size = _FIRST_PAGE_ROWS if grows else largest
         while wanted:
             rows = await self.call(page(query, cursor, min(wanted, size)))
             for item in rows.items:

@@ -103,7 +103,7 @@ class AsyncClient:
         """Yields up to `limit` items in key order, from `start` up to but excluding `end`.
 
         For one instant, use snapshot(). With `keys_only`, the values are empty. `timeout` is
-        per page. Without `limit` and `page_size`, pages start small and grow to 1,000 items.
+        per page. A page has 1,000 items by default. With only a `start`, the first are smaller.
         """
         query = Range(prefix, start, end).query(stale=stale, reverse=reverse, keys_only=keys_only)
         async for item in self._caller.within(timeout).scan(query, limit, page_size):

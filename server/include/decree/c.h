@@ -120,7 +120,7 @@ struct decree_scan_options_t {
   size_t start_size;    // 0: no lower bound
   const char* end;      // only keys below it
   size_t end_size;      // 0: no upper bound
-  size_t page_rows;     // rows fetched per request, at most 10,000; 0: from 4, growing to 1,000
+  size_t page_rows;     // rows fetched per request, at most 10,000; 0: growing up to 1,000
 };
 typedef struct decree_scan_options_t decree_scan_options_t;  // see the struct
 
