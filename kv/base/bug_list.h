@@ -130,7 +130,7 @@
       "a damaged record reads as the end of the log (P9)")                                        \
   BUG(LOST_ROWS_ACCEPTED, "log", "server/node/group/stored_replica.cc",                           \
       "a replica whose rows were lost starts all the same (P9)")                                  \
-  BUG(SEQUENCE_STAYS_ZERO, "log", "kv/engine/rocksdb/rocks_engine.cc",                            \
+  BUG(SEQUENCE_STAYS_ZERO, "log", "kv/engine/rocksdb/rocks_database.cc",                          \
       "the first rows of a database are ingested at sequence number 0")                           \
   BUG(IDLE_DATABASE_NOT_FLUSHED, "log", "kv/engine/rocksdb/lazy_database.cc",                     \
       "an idle database is closed without a flush (S6)")                                          \

@@ -16,6 +16,7 @@
 #include "kv/base/check.h"
 #include "kv/base/codec.h"
 #include "kv/base/ids.h"
+#include "kv/engine/file_contents.h"
 
 namespace decree::store {
 
@@ -98,7 +99,7 @@ class RowCursor {
 };
 
 // The rows as of one moment. May be used and destroyed on any one thread, also after later writes,
-// but before the engine closes.
+// but before the engine closes. The cursors of an Engine's view may outlive that view.
 class RowView {
  public:
   virtual ~RowView() = default;
@@ -113,6 +114,13 @@ class RowView {
     DECREE_CHECK(!range.reverse);
     return NewCursor();
   }
+};
+
+// Whoever needs the rows of one moment for a long time (Engine::HoldView).
+class ViewHolder {
+ public:
+  virtual ~ViewHolder() = default;
+  virtual void Replace(std::unique_ptr<RowView> view) = 0;  // with the same rows; any thread
 };
 
 struct SnapshotFile {
@@ -190,6 +198,9 @@ class Engine {
   virtual std::unique_ptr<RowView> View() const = 0;
   // Each get and each cursor may show its own moment. That saves a lock of the database.
   virtual std::unique_ptr<RowView> UnpinnedView() const { return View(); }
+  // Gives the holder a View, and another of the same moment whenever that one would keep memory
+  // which the engine no longer needs. From the writer's thread, or while no write is under way.
+  virtual void HoldView(const std::shared_ptr<ViewHolder>& holder) { holder->Replace(View()); }
 
   // These run on the disk's read threads, many at once and in any order. The callback is dropped
   // if the engine closes first.
@@ -208,6 +219,12 @@ class Engine {
   // Rewrites everything written before the call without the deleted and replaced rows, in the
   // background. `done` may be null, and runs as that of Flush. kNoSpace: the disk is too full.
   virtual void Compact(Done done) = 0;
+  // The same, but it may leave blob files that hold little garbage, and does not start on damaged
+  // files. `done` is not null.
+  virtual void Reclaim(Done done) { Compact(std::move(done)); }
+  // Reads a summary of each file, in the background, as Flush. After kBusy it may be repeated.
+  using Measured = std::function<void(Result<FileContents>)>;
+  virtual void MeasureFiles(Measured done) = 0;
   // From now on the engine may apply the filter to any row at any time, also to the durable rows
   // and those of existing views. Null removes it. Not durable.
   virtual void SetCompactionFilter(std::shared_ptr<const CompactionFilter> filter) = 0;

@@ -19,6 +19,7 @@ constexpr std::uint64_t kMinCopiedTableBytes = std::uint64_t{16} << 10;
 constexpr std::uint64_t kStallBeyondLimitBytes = std::uint64_t{32} << 20;
 // A flush normally comes first, and none is larger.
 constexpr std::uint64_t kMaxBulkTableBytes = std::uint64_t{64} << 20;
+constexpr std::uint64_t kOpenDatabaseBytes = std::uint64_t{160} << 10;  // without any row
 
 }  // namespace
 
@@ -39,9 +40,42 @@ PendingRows::~PendingRows() {
   tables_->Close();
 }
 
+// The engine gets whole tables in order, so it has exactly the view's rows after the frozen one.
+std::shared_ptr<const HeldView> PendingRows::NewHeldView() {
+  auto held = std::make_shared<HeldView>(View());
+  if (held_views_.size() == held_views_.capacity()) {
+    std::erase_if(held_views_, [](const auto& view) { return view.expired(); });
+  }
+  held_views_.push_back(held);
+  Freeze([weak = std::weak_ptr(held), bytes = tables_->bytes()](const Result<Engine*>& engine) {
+    const std::shared_ptr<HeldView> view = weak.lock();
+    if (view) engine ? (*engine)->HoldView(view) : view->OnTablesKept(bytes);
+  });
+  return held;
+}
+
+PendingRows::HeldViews PendingRows::held_views() const {
+  HeldViews views = held_views_;
+  std::erase_if(views, [](const auto& view) { return view.expired(); });
+  return views;
+}
+
+// Nothing else would ever flush the recent writes, and so free their memory.
+void PendingRows::Retire() {
+  flush_observer_ = nullptr;
+  Flush([](const Status& /*still_counted*/) {});
+  deferred_ = nullptr;
+  observer_ = nullptr;
+  retired_ = true;
+}
+
+std::uint64_t PendingRows::RetiredBytes() const {
+  return retired_ ? kOpenDatabaseBytes + UnflushedBytes() : 0;
+}
+
 std::shared_ptr<RowCut> PendingRows::TakeCut(RowCutOptions options) {
   std::erase_if(cuts_, [](const auto& weak) { return weak.expired(); });
-  auto cut = std::make_shared<RowCut>(View(), std::move(options));
+  auto cut = std::make_shared<RowCut>(NewHeldView(), std::move(options));
   cuts_.push_back(cut);
   return cut;
 }
@@ -211,8 +245,6 @@ void PendingRows::GetInBackground(std::string key, std::function<void(StoredRow)
       [row = *std::move(pending), done = std::move(done)](const RowView&) { done(row); });
 }
 
-RowLayers PendingRows::Layers() const { return tables_->Layers(); }
-
 // A frozen table may be in both the layers and the engine, with the same rows.
 std::unique_ptr<RowView> PendingRows::View() const {
   AddDeferredRows();
@@ -247,6 +279,8 @@ void PendingRows::Checkpoint(SnapshotDone done) {
 }
 
 void PendingRows::Compact(Done done) { AfterPending(&Engine::Compact, std::move(done)); }
+
+void PendingRows::Reclaim(Done done) { AfterPending(&Engine::Reclaim, std::move(done)); }
 
 // In this order, a table that is just being written counts twice rather than not at all.
 std::uint64_t PendingRows::ApproximateBytes() const {

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "kv/engine/engine.h"
+#include "kv/engine/held_view.h"
 #include "kv/engine/layered_view.h"
 #include "kv/engine/row_cache.h"
 #include "kv/engine/row_cut.h"
@@ -44,6 +45,13 @@ class PendingRows : public Engine {
   void Observe(Observer observer) { observer_ = std::move(observer); }  // of each commit
   // It runs at each call of Flush, Checkpoint or Compact, which all make the rows durable.
   void ObserveFlushes(std::function<void()> observer) { flush_observer_ = std::move(observer); }
+  // A View for a long time. It freezes the active table, and keeps no table once the engine has
+  // them.
+  std::shared_ptr<const HeldView> NewHeldView();
+  using HeldViews = std::vector<std::weak_ptr<const HeldView>>;
+  HeldViews held_views() const;  // those that have not ended, oldest first
+  // The writer is going away, and only views remain. This ends DeferRows and both observers.
+  void Retire();
   std::shared_ptr<RowCut> TakeCut(RowCutOptions options);
   bool HasCut(const RowCut& cut) const;
   // Call this before other threads read. With `verify`, which needs a single thread, every hit is
@@ -62,6 +70,8 @@ class PendingRows : public Engine {
   void Flush(Done done) override;
   void Checkpoint(SnapshotDone done) override;
   void Compact(Done done) override;
+  void Reclaim(Done done) override;
+  void MeasureFiles(Measured done) override { engine_.MeasureFiles(std::move(done)); }
   void RunInBackground(std::function<void()> job) override {
     engine_.RunInBackground(std::move(job));
   }
@@ -79,7 +89,7 @@ class PendingRows : public Engine {
   // ---- any thread ----
   // It changes before a commit shows anything, and again when the commit is complete.
   std::uint64_t version() const { return version_; }
-  RowLayers Layers() const;  // the tables that a view of this moment keeps in memory
+  std::uint64_t RetiredBytes() const;  // the memory that it takes after Retire; until then 0
   StoredRow Get(std::string_view key) const override;
   StoredRow TryGet(std::string_view key) const override;
   void TryGetMany(std::span<const std::string_view> keys, const KeyVisitor& visit) const override;
@@ -110,6 +120,8 @@ class PendingRows : public Engine {
   Observer observer_;
   std::function<void()> flush_observer_;
   std::vector<std::weak_ptr<RowCut>> cuts_;
+  HeldViews held_views_;
+  std::atomic<bool> retired_{false};
   std::shared_ptr<RowCache> cache_;  // may be null
   RowCache::Owner owner_ = 0;
   bool verify_cache_ = false;

@@ -15,7 +15,7 @@ constexpr std::size_t kUndoPieceBytes = std::size_t{256} << 10;
 
 }  // namespace
 
-RowCut::RowCut(std::unique_ptr<RowView> view, RowCutOptions options)
+RowCut::RowCut(std::shared_ptr<const RowView> view, RowCutOptions options)
     : options_(std::move(options)), view_(std::move(view)) {}
 
 bool RowCut::OnWrite(std::span<const RowChange> batch) {
@@ -48,7 +48,7 @@ void RowCut::Abandon() {
 
 Status RowCut::AddUndoFile(SnapshotSource& checkpoint) {
   std::unique_lock lock(mutex_);
-  const std::unique_ptr<RowView> view = std::move(view_);
+  const std::shared_ptr<const RowView> view = std::move(view_);
   std::set<std::string> keys = TakeWritten();
   lock.unlock();
   if (!view) return Error(Errc::kUnavailable, "the shard has changed too much since the cut");

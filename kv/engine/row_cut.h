@@ -38,7 +38,7 @@ struct RowCutOptions {
 // Thread-safe.
 class RowCut {
  public:
-  RowCut(std::unique_ptr<RowView> view, RowCutOptions options);
+  RowCut(std::shared_ptr<const RowView> view, RowCutOptions options);
   ~RowCut() { Abandon(); }
 
   // Before the batch reaches the engine. False: the cut has ended, and needs no more calls.
@@ -53,7 +53,7 @@ class RowCut {
 
   const RowCutOptions options_;
   std::mutex mutex_;
-  std::unique_ptr<RowView> view_;  // null once it has ended
+  std::shared_ptr<const RowView> view_;  // null once it has ended
   std::set<std::string> written_;
   std::size_t written_bytes_ = 0;
 };

@@ -343,10 +343,9 @@ BatchOpResult KvApply::Put(std::string_view key, std::string_view value, WallMs 
   // Only an intent can name a foreign key, after unsafe recovery has split its shard.
   if (in_step_ && facts_.hidden().HasKey(key)) return {};
   Forget(key, current);
-  // Smaller values are left to RocksDB's own compactions.
-  constexpr std::uint64_t kLargeValueBytes = 1024;
-  if (current.head.exists && current.head.value_bytes >= kLargeValueBytes) {
-    removals_.overwritten_bytes += current.head.value_bytes;
+  if (current.head.exists) {
+    ++removals_.overwritten_keys;
+    removals_.overwritten_bytes += key.size() + current.head.value_bytes;
   }
   BatchOpResult result;
   result.version = ++facts_.last_version;

@@ -225,6 +225,7 @@ Result<std::vector<AppliedSlot>> KvMachine::Apply(
   impl_->heads.ReleasePrefetched(impl_->facts.applied);
   impl_->removals.keys += apply.removals().keys;
   impl_->removals.bytes += apply.removals().bytes;
+  impl_->removals.overwritten_keys += apply.removals().overwritten_keys;
   impl_->removals.overwritten_bytes += apply.removals().overwritten_bytes;
   impl_->behind = false;
   impl_->UpdateNextExpiry();

@@ -88,11 +88,12 @@ struct MachineFacts {
   DECREE_FIELDS(applied, config, time_ms, last_version, keys, data_bytes, session_bytes, sessions)
 };
 
-// Keys that were deleted or have expired. Their space comes back only with a compaction.
+// Rows whose space comes back only with a compaction.
 struct Removals {
-  std::uint64_t keys = 0;
+  std::uint64_t keys = 0;   // that were deleted or have expired
   std::uint64_t bytes = 0;  // of keys and values
-  std::uint64_t overwritten_bytes = 0;  // of values of at least 1 KiB that a put replaced
+  std::uint64_t overwritten_keys = 0;
+  std::uint64_t overwritten_bytes = 0;
 };
 
 // What applying a slot would have to read from disk.

@@ -155,6 +155,16 @@ class Node:
         except subprocess.TimeoutExpired:
             raise Failure(f"node {self.number} should have ended: {self.log()}") from None
 
+    def peak_memory(self):
+        """In bytes. None if it has ended, or if its allocator is not mimalloc."""
+        try:
+            with open(f"/proc/{self.process.pid}/maps", encoding="utf-8") as maps, \
+                    open(f"/proc/{self.process.pid}/status", encoding="utf-8") as status:
+                found = "libmimalloc" in maps.read() and re.search(r"VmHWM:\s*(\d+)", status.read())
+        except (FileNotFoundError, ProcessLookupError):
+            return None
+        return int(found[1]) << 10 if found else None
+
     def log(self, size=1500):
         return self._whole_log()[-size:]
 

@@ -17,6 +17,11 @@ def table_bytes(node):
     return sum(sizes)
 
 
+def allowed_table_bytes(compacted_bytes, replicas):
+    """What the tables may take once a store has reclaimed its space."""
+    return 1.3 * compacted_bytes + replicas * (2 << 20)
+
+
 def with_slow_reads(cluster):
     """Returns the control file of slow_reads.cc, and a function that sets the delay."""
     library = cluster.program("tests/cluster/libslow_reads.so")

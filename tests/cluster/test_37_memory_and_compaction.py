@@ -35,7 +35,7 @@ def test_large_requests_wait_and_memory_stays_within_the_budget(cluster):
 
 def test_compact_reclaims_space_on_every_replica(cluster):
     first, second, third = cluster.of(3, 2)
-    # Overwritten values start no automatic compaction.
+    # Overwritten values start a compaction only after ten seconds.
     keys = [kv(f"key{i}") + "?" for i in range(20)]
     for key in keys:
         _call(first, "PUT", key, random.randbytes(50_000))

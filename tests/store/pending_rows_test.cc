@@ -93,6 +93,39 @@ TEST_F(PendingRowsTest, AFlushWaitsForEveryEarlierTable) {
   EXPECT_EQ(rows_.UnflushedBytes(), 0U);
 }
 
+TEST_F(PendingRowsTest, AHeldViewSeesNoLaterRowBeforeOrAfterItMovesToTheEngine) {
+  holds_jobs_ = true;
+  ASSERT_TRUE(rows_.Write({{"a", "1"}, {"b", "1"}}));
+  const auto first = rows_.NewHeldView();
+  ASSERT_TRUE(rows_.Write({{"a", std::nullopt}, {"c", "2"}}));
+  const auto second = rows_.NewHeldView();
+  ASSERT_TRUE(rows_.Write({{"b", "3"}}));
+  rows_.Flush([](const Status& status) { EXPECT_TRUE(status); });
+  const auto cursor = first->NewCursor();
+  for (bool more = true; more; more = !held_.empty()) {
+    EXPECT_EQ(Dump(*first) + ", " + Dump(*second), "a=1 b=1, b=1 c=2");
+    RunHeldJob();
+  }
+  EXPECT_EQ(Dump(*first) + ", " + Dump(*second), "a=1 b=1, b=1 c=2");
+  cursor->Seek("");
+  ASSERT_TRUE(cursor->Valid());
+  EXPECT_EQ(cursor->key(), "a");
+  EXPECT_EQ(rows_.held_views().size(), 2U);
+}
+
+TEST_F(PendingRowsTest, ARetiredReplicaFlushesItsRowsAndCountsWhatIsLeft) {
+  holds_jobs_ = true;
+  const auto view = rows_.NewHeldView();
+  ASSERT_TRUE(rows_.Write({{"a", large_}}));
+  EXPECT_EQ(rows_.RetiredBytes(), 0U);
+  rows_.Retire();
+  const std::uint64_t before = rows_.RetiredBytes();
+  while (!held_.empty()) RunHeldJob();
+  EXPECT_GT(rows_.RetiredBytes(), 0U);
+  EXPECT_GE(before, rows_.RetiredBytes() + kLimit);
+  EXPECT_EQ(Dump(*view), "");
+}
+
 TEST_F(PendingRowsTest, AViewOutlastsItsTables) {
   ASSERT_TRUE(rows_.Write({{"a", "1"}}));
   const auto view = rows_.View();

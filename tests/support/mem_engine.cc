@@ -223,9 +223,18 @@ void MemEngine::RunCompactionFilter(Done done) {
 }
 
 void MemEngine::Compact(Done done) {
-  if (done) Flush(std::move(done));
+  if (done) {
+    Flush([table = table_, done = std::move(done)](const Status& status) {
+      if (status) table->DropGarbage();
+      done(status);
+    });
+  }
   const std::lock_guard lock(core_->mutex);
   ++core_->compactions;
+}
+
+void MemEngine::MeasureFiles(Measured done) {
+  RunInBackground([table = table_, done = std::move(done)] { done(table->Contents()); });
 }
 
 void MemEngine::Flush(Done done) {

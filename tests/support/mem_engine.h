@@ -50,6 +50,9 @@ class MemTable {
   bool closed() const { return closed_; }
   std::uint64_t bytes();
   std::uint64_t dirty_bytes();
+  // As if the files kept every replaced data row until DropGarbage, which any view defeats.
+  FileContents Contents();
+  void DropGarbage();
 
  private:
   struct Cell {
@@ -72,6 +75,7 @@ class MemTable {
   std::shared_ptr<const CompactionFilter> filter_;
   std::uint64_t bytes_ = 0;
   std::uint64_t dirty_bytes_ = 0;
+  std::uint64_t garbage_bytes_ = 0;
   std::atomic<bool> closed_{false};
 };
 
@@ -90,6 +94,7 @@ class MemEngine : public Engine {
   std::unique_ptr<RowView> View() const override;
   void ReadInBackground(std::function<void(const RowView&)> job) override;
   void Compact(Done done) override;
+  void MeasureFiles(Measured done) override;
   void SetCompactionFilter(std::shared_ptr<const CompactionFilter> filter) override;
   void RunCompactionFilter(Done done) override;
   void SetDamageListener(DamageListener listener) override {

@@ -31,7 +31,9 @@ void MemTable::WriteOne(const RowWrite& write) {
   const std::uint64_t size = write.key.size() + (value ? value->size() : 0);
   Cells& cells = rows_[write.key];
   if (!cells.empty() && cells.back().value) {
-    bytes_ -= write.key.size() + cells.back().value->size();
+    const std::uint64_t replaced = write.key.size() + cells.back().value->size();
+    bytes_ -= replaced;
+    if (write.key.starts_with('d')) garbage_bytes_ += replaced;
   }
   if (value) bytes_ += size;
   if (!cells.empty() && cells.back().sequence == sequence_) {
@@ -96,6 +98,16 @@ bool MemTable::FindBelow(std::string_view key, std::uint64_t sequence, std::stri
     return true;
   }
   return false;
+}
+
+FileContents MemTable::Contents() {
+  const std::lock_guard lock(mutex_);
+  return {.known_garbage_bytes = garbage_bytes_};
+}
+
+void MemTable::DropGarbage() {
+  const std::lock_guard lock(mutex_);
+  if (pins_.empty()) garbage_bytes_ = 0;
 }
 
 void MemTable::Damage(std::string row) {

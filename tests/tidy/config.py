@@ -83,7 +83,8 @@ EDGE_FILES = ["kv/base/host_process*", "kv/base/newest_value*", "kv/base/process
               "kv/base/per_thread*",
               "kv/wal/shard_log*", "kv/wal/log_*", "kv/fs/file_*", "kv/fs/posix_*",
               "kv/fs/background_pool*", "kv/fs/io_scheduler*", "kv/engine/table_queue*",
-              "kv/engine/row_cut*", "server/node/context/read_snapshot_table*",
+              "kv/engine/row_cut*", "kv/engine/held_view*",
+              "server/node/context/read_snapshot_table*",
               "kv/fs/pending_operations*"]
 
 # System headers and the layers that may include them (pattern of the header -> layers).

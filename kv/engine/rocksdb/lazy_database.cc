@@ -6,6 +6,7 @@
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
 #include "kv/engine/failed_read.h"
+#include "kv/engine/rocksdb/rocks_view.h"
 
 namespace decree::store {
 namespace {
@@ -24,7 +25,27 @@ std::shared_ptr<RocksDatabase> ClosingInBackground(std::shared_ptr<RocksDatabase
           }};
 }
 
+// What turns the rows as of `from` into those as of `to`.
+std::vector<RowChange> ChangesBetween(const RowTable& table, RowTable::Sequence from,
+                                      RowTable::Sequence to) {
+  std::vector<RowChange> changes;
+  if (from == to) return changes;
+  RowTable::Iterator row(table);
+  for (row.Seek({}); row.Valid(); row.Next()) {
+    const std::optional<RowChange> before = row.change(from);
+    const std::optional<RowChange> after = row.change(to);
+    if (after && (!before || before->value != after->value)) changes.push_back(*after);
+  }
+  return changes;
+}
+
 }  // namespace
+
+std::unique_ptr<RowView> LazyDatabase::Layers::ViewOf(RowLayer changed) const {
+  DECREE_CHECK(!writable);
+  auto stored = read_only ? NewRocksView(read_only, /*pinned=*/false) : nullptr;
+  return std::make_unique<LayeredView>(RowLayers{std::move(changed)}, std::move(stored));
+}
 
 // It counts as an open database, because a job may still be about to open one.
 LazyDatabase::LazyDatabase(Options options, std::shared_ptr<RocksDatabase> writable,
@@ -87,6 +108,45 @@ Status LazyDatabase::Write(std::span<const RowChange> changes) {
   return {};
 }
 
+// The lock keeps an opening from overlooking the holder.
+void LazyDatabase::HoldView(const std::shared_ptr<ViewHolder>& holder) {
+  const std::shared_lock lock(mutex_);
+  if (shut_down_) return;
+  if (layers_.writable) return holder->Replace(layers_.writable->View());
+  const RowLayer changed{layers_.changes};
+  holder->Replace(layers_.ViewOf(changed));
+  const std::lock_guard listing(held_mutex_);
+  if (held_.size() == held_.capacity()) {
+    std::erase_if(held_, [](const Held& held) { return held.holder.expired(); });
+  }
+  held_.push_back({holder, changed.as_of});
+}
+
+std::vector<LazyDatabase::Held> LazyDatabase::TakeHeld() {
+  const std::lock_guard listing(held_mutex_);
+  return std::exchange(held_, {});
+}
+
+// It stops at the moment of each held view, so that the view can become a snapshot of RocksDB.
+// Otherwise the view would keep the table, the read-only instance and, through PinFiles, a
+// memtable.
+Status LazyDatabase::WriteChanges(const RowTable& changes, RocksEngine& engine) {
+  RocksDatabase& database = *engine.database();
+  RowTable::Sequence written = 0;
+  for (const Held& held : TakeHeld()) {
+    const std::shared_ptr<ViewHolder> holder = held.holder.lock();
+    if (!holder) continue;
+    DECREE_CHECK(held.as_of >= written);
+    Status status = database.Write(ChangesBetween(changes, written, held.as_of));
+    if (!status) return status;
+    written = held.as_of;
+    SOMETIMES(held_view_moved_to_writable_database);
+    holder->Replace(engine.View());
+  }
+  return database.Write(written == 0 ? changes.Changes()
+                                     : ChangesBetween(changes, written, changes.published()));
+}
+
 void LazyDatabase::OpenInBackground() {
   options_.pools.jobs->Submit(options_.use, [self = shared_from_this()] {
     [[maybe_unused]] const auto reported_by_write = self->OpenForWriting();
@@ -132,8 +192,13 @@ Result<std::shared_ptr<RocksEngine>> LazyDatabase::OpenForWriting() {
     if (!opened && opened.error() == Errc::kCorruption) options_.use->OnReadError(opened.error());
     {
       const std::lock_guard writing(write_mutex_);
-      const Status filled = opened ? (*opened)->Write(before.changes->Changes()) : opened.error();
+      const Status filled =
+          opened ? WriteChanges(*before.changes, *after.writable) : opened.error();
       const std::lock_guard replacing(mutex_);
+      for (const Held& late : TakeHeld()) {  // these see all changes, because writes wait
+        const std::shared_ptr<ViewHolder> holder = late.holder.lock();
+        if (holder && filled) holder->Replace(after.writable->View());
+      }
       if (filled && !shut_down_) layers_ = after;
       if (!filled) failure_ = filled.error();
     }

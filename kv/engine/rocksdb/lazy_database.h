@@ -15,6 +15,7 @@
 #include <shared_mutex>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "kv/engine/layered_view.h"
 #include "kv/engine/rocksdb/file_disk.h"
@@ -43,6 +44,8 @@ class LazyDatabase : public std::enable_shared_from_this<LazyDatabase> {
     std::shared_ptr<RocksEngine> writable;
     std::shared_ptr<RowTable> changes;
     std::shared_ptr<RocksDatabase> read_only;  // null: there is no database
+
+    std::unique_ptr<RowView> ViewOf(RowLayer changed) const;  // unless it is writable
   };
 
   // At most one of the two is set. A read-only database must be durable and need no compaction.
@@ -58,6 +61,8 @@ class LazyDatabase : public std::enable_shared_from_this<LazyDatabase> {
   Layers LayersToChange();
   std::uint64_t UnflushedBytes() const;
   Status Write(std::span<const RowChange> changes);
+  // As in Engine. Views of a read-only database move to the writable one when that opens.
+  void HoldView(const std::shared_ptr<ViewHolder>& holder);
   // Waits for the disk. After kBusy it may be called again; any other error fails all later writes.
   Result<std::shared_ptr<RocksEngine>> OpenForWriting();
   // Call it regularly. It starts a job that closes a database which has not changed for a while.
@@ -65,10 +70,17 @@ class LazyDatabase : public std::enable_shared_from_this<LazyDatabase> {
   void Shutdown();  // the engine is gone
 
  private:
+  struct Held {
+    std::weak_ptr<ViewHolder> holder;
+    RowTable::Sequence as_of = 0;  // of Layers::changes
+  };
+
   Layers ReadOnlyLayers(std::shared_ptr<RocksDatabase> database) const;
   Layers WritableLayers(std::shared_ptr<RocksDatabase> database) const;
   void OpenInBackground();
   Result<std::shared_ptr<RocksDatabase>> OpenWritable(RocksDatabase* read_only) const;
+  std::vector<Held> TakeHeld();
+  Status WriteChanges(const RowTable& changes, RocksEngine& engine);
   void Close(std::uint64_t changes);
 
   const Options options_;
@@ -80,6 +92,8 @@ class LazyDatabase : public std::enable_shared_from_this<LazyDatabase> {
   Layers layers_;
   std::optional<Error> failure_;
   bool shut_down_ = false;
+  std::mutex held_mutex_;
+  std::vector<Held> held_;                 // oldest first; empty while the database is writable
   std::atomic<bool> opening_{false};       // a job is queued
   std::atomic<bool> closing_{false};       // likewise
   std::atomic<std::uint64_t> changes_{1};  // counts the calls that may have changed the database

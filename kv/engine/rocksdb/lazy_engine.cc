@@ -23,11 +23,6 @@ StoredRow GetFrom(const Layers& layers, std::string_view key, ReadMode mode) {
   return GetRocksRow(*layers.read_only, key, mode);
 }
 
-std::unique_ptr<RowView> ViewOfChanges(const Layers& layers, RowLayer changes) {
-  auto stored = layers.read_only ? NewRocksView(layers.read_only, /*pinned=*/false) : nullptr;
-  return std::make_unique<LayeredView>(RowLayers{std::move(changes)}, std::move(stored));
-}
-
 // Counts a frozen table of bulk work until its job has ended, or was dropped.
 class FrozenTableCount {
  public:
@@ -105,13 +100,14 @@ class LazyEngine : public Engine {
   }
   std::unique_ptr<RowView> View() const override {
     const Layers layers = database_->layers();
-    return layers.writable ? layers.writable->View() : ViewOfChanges(layers, {layers.changes});
+    return layers.writable ? layers.writable->View() : layers.ViewOf({layers.changes});
   }
   std::unique_ptr<RowView> UnpinnedView() const override {
     const Layers layers = database_->layers();
     if (layers.writable) return layers.writable->UnpinnedView();
-    return ViewOfChanges(layers, {layers.changes});
+    return layers.ViewOf({layers.changes});
   }
+  void HoldView(const std::shared_ptr<ViewHolder>& holder) override { database_->HoldView(holder); }
 
   void GetInBackground(std::string key, std::function<void(StoredRow)> done) override {
     const Layers layers = database_->layers();
@@ -125,7 +121,7 @@ class LazyEngine : public Engine {
     const Layers layers = database_->layers();
     if (layers.writable) return layers.writable->ReadInBackground(std::move(job));
     SubmitRead(layers, [layers, changes = RowLayer{layers.changes}, job = std::move(job)] {
-      job(*ViewOfChanges(layers, changes));
+      job(*layers.ViewOf(changes));
     });
   }
 
@@ -137,10 +133,13 @@ class LazyEngine : public Engine {
   void Checkpoint(SnapshotDone done) override {
     OnWritable(database_->LayersToChange(), &Engine::Checkpoint, std::move(done));
   }
-  void Compact(Done done) override {
-    const Layers layers = database_->LayersToChange();
-    if (!layers.writable && !layers.read_only) return SucceedLater(std::move(done));
-    OnWritable(layers, &Engine::Compact, std::move(done));
+  void Compact(Done done) override { OnStored(&Engine::Compact, std::move(done)); }
+  void Reclaim(Done done) override { OnStored(&Engine::Reclaim, std::move(done)); }
+  void MeasureFiles(Measured done) override {
+    const Layers layers = database_->layers();
+    const auto& stored = layers.writable ? layers.writable->database() : layers.read_only;
+    if (stored) return MeasureInBackground(stored, options().pools, std::move(done));
+    SucceedLater([done = std::move(done)](const Status&) { done(FileContents()); });
   }
   void SetCompactionFilter(std::shared_ptr<const CompactionFilter> filter) override {
     options().filter->Set(std::move(filter));
@@ -181,6 +180,12 @@ class LazyEngine : public Engine {
     options().pools.reads->Submit(options().use, [database = database_, read = std::move(read)] {
       if (database->options().use->engine_alive()) read();
     });
+  }
+
+  void OnStored(void (Engine::*compact)(Done), Done done) {
+    const Layers layers = database_->LayersToChange();
+    if (!layers.writable && !layers.read_only) return SucceedLater(std::move(done));
+    OnWritable(layers, compact, std::move(done));
   }
 
   template <class Callback>

@@ -68,6 +68,16 @@ std::size_t CountBlobFilesToCollect(rocksdb::DB& db) {
                                  IntPropertyOf(db, rocksdb::DB::Properties::kLiveSstFilesSize));
 }
 
+bool HasMuchBlobGarbage(rocksdb::DB& db) {
+  std::uint64_t all = 0;
+  std::uint64_t garbage = 0;
+  for (const rocksdb::BlobMetaData& file : BlobFilesOf(db)) {
+    all += file.total_blob_bytes;
+    garbage += file.garbage_blob_bytes;
+  }
+  return garbage > all / 16;
+}
+
 std::vector<std::uint64_t> GroupBlobFiles(const std::vector<rocksdb::BlobMetaData>& files,
                                           std::size_t count, std::uint64_t spare_bytes) {
   const std::uint64_t most = std::min(spare_bytes / 2, kMaxBlobGroupBytes);

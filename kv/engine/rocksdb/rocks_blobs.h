@@ -42,6 +42,9 @@ std::size_t CountBlobFilesToCollect(const std::vector<BlobFileUsage>& files,
 // The same for a database.
 std::size_t CountBlobFilesToCollect(rocksdb::DB& db);
 
+// Whether a sixteenth of the blob files is known to be garbage.
+bool HasMuchBlobGarbage(rocksdb::DB& db);
+
 // A compaction frees no blob file before it has copied all of them, and the disk's reserve is
 // bounded. So the oldest `count` files are rewritten in groups, which take at most half of
 // `spare_bytes` if they can. Returns the number of each group's last file; 0 for the only group if

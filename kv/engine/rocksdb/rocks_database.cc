@@ -1,4 +1,4 @@
-#include "kv/engine/rocksdb/rocks_engine.h"
+#include "kv/engine/rocksdb/rocks_database.h"
 
 #include <rocksdb/convenience.h>
 #include <rocksdb/db.h>
@@ -17,16 +17,15 @@
 #include "kv/base/process_exit.h"
 #include "kv/engine/failed_read.h"
 #include "kv/engine/rocksdb/rocks_blobs.h"
+#include "kv/engine/rocksdb/rocks_contents.h"
 #include "kv/engine/rocksdb/rocks_files.h"
 #include "kv/engine/rocksdb/rocks_filter_pass.h"
 #include "kv/engine/rocksdb/rocks_ingest.h"
 #include "kv/engine/rocksdb/rocks_last_level.h"
 #include "kv/engine/rocksdb/rocks_recovery.h"
 #include "kv/engine/rocksdb/rocks_sequence.h"
-#include "kv/engine/rocksdb/rocks_snapshot.h"
 #include "kv/engine/rocksdb/rocks_statics.h"
 #include "kv/engine/rocksdb/rocks_verify.h"
-#include "kv/engine/rocksdb/rocks_view.h"
 #include "kv/engine/row_table.h"
 
 namespace decree::store {
@@ -46,20 +45,6 @@ std::size_t SizeOf(std::span<const RowChange> batch) {
 std::uint64_t Property(rocksdb::DB& db, const rocksdb::Slice& name) {
   std::uint64_t value = 0;
   return db.GetIntProperty(name, &value) ? value : 0;
-}
-
-// Where RocksDB by itself would begin to delay writes. It must not: a delayed write would hold the
-// worker, and with it every shard of that worker (RocksShared::RowOptions).
-bool FallsBehind(rocksdb::DB& db) {
-  constexpr std::uint64_t kManyTables = 20;    // of level 0: each is looked at by every read
-  constexpr std::uint64_t kManyMemtables = 4;  // that wait to be flushed
-  constexpr std::uint64_t kMuchToCompact = std::uint64_t{64} << 30;
-  using Properties = rocksdb::DB::Properties;
-  std::string tables;
-  const bool many_tables = db.GetProperty(Properties::kNumFilesAtLevelPrefix + "0", &tables) &&
-                           std::strtoull(tables.c_str(), nullptr, 10) >= kManyTables;
-  return many_tables || Property(db, Properties::kNumImmutableMemTable) >= kManyMemtables ||
-         Property(db, Properties::kEstimatePendingCompactionBytes) >= kMuchToCompact;
 }
 
 // Moves, backups and restarts flush early. RocksDB counts the tables of level 0, so a few such
@@ -88,10 +73,6 @@ void MergeSmallTables(rocksdb::DB& db, RocksShared& shared, RowsUse& use) {
   if (!IsPaced()) paced.emplace(shared.scheduler(), [&shared] { return shared.FlushPriority(); });
   // A refusal changes nothing. An I/O error stops the database, and the flush reports it.
   ReportIfUnreadable(use, db.CompactFiles(options, names, /*output_level=*/0), db.GetName());
-}
-
-Error EngineClosed(const RocksDatabase& database) {
-  return Error(Errc::kCancelled, database.path() + ": the database is closed");
 }
 
 // A manual compaction would wait for them forever, on the disk's only thread for such work.
@@ -134,31 +115,6 @@ Result<std::shared_ptr<RocksDatabase>> OpenInstance(const std::string& path,
   return database;
 }
 
-// Each step goes to the end of the queue, and does not hold the database while it waits there.
-struct FilterJob {
-  BackgroundPool* pool;
-  std::weak_ptr<RocksDatabase> database;
-  std::shared_ptr<RowsUse> use;
-  std::shared_ptr<FilterPass> pass;
-  std::uint64_t filter_version;
-  Engine::Done done;
-
-  void operator()() const {
-    Status status = Error(Errc::kCancelled, "the database is closed");
-    use->JobQueued();
-    if (const auto open = database.lock()) {
-      const bool current = open->filter().version() == filter_version;
-      status = current ? open->FilterStep(*pass) : Error(Errc::kBusy, "the filter has changed");
-    }
-    if (status && !pass->finished()) {
-      pool->Submit(nullptr, *this);
-    } else {
-      done(status);
-    }
-    use->JobDone();
-  }
-};
-
 }  // namespace
 
 RocksDatabase::RocksDatabase(std::string path, std::unique_ptr<rocksdb::DB> db, RocksAccess access,
@@ -187,6 +143,25 @@ RocksDatabase::~RocksDatabase() {
   successor_.reset();
   shared_->OnDatabaseClosed();
   use_->DatabaseClosed();
+}
+
+Error RocksDatabase::ClosedError() const {
+  return Error(Errc::kCancelled, path_ + ": the database is closed");
+}
+
+// Where RocksDB by itself would begin to delay writes. It must not: a delayed write would hold the
+// worker, and with it every shard of that worker (RocksShared::RowOptions).
+bool RocksDatabase::FallsBehind() const {
+  rocksdb::DB& db = *db_;
+  constexpr std::uint64_t kManyTables = 20;    // of level 0: each is looked at by every read
+  constexpr std::uint64_t kManyMemtables = 4;  // that wait to be flushed
+  constexpr std::uint64_t kMuchToCompact = std::uint64_t{64} << 30;
+  using Properties = rocksdb::DB::Properties;
+  std::string tables;
+  const bool many_tables = db.GetProperty(Properties::kNumFilesAtLevelPrefix + "0", &tables) &&
+                           std::strtoull(tables.c_str(), nullptr, 10) >= kManyTables;
+  return many_tables || Property(db, Properties::kNumImmutableMemTable) >= kManyMemtables ||
+         Property(db, Properties::kEstimatePendingCompactionBytes) >= kMuchToCompact;
 }
 
 Status RocksDatabase::Write(std::span<const RowChange> changes) {
@@ -302,6 +277,10 @@ Status RocksDatabase::Flush(bool for_checkpoint) {
   return flushed;
 }
 
+std::uint64_t RocksDatabase::table_bytes() const {
+  return Property(*db_, rocksdb::DB::Properties::kLiveSstFilesSize);
+}
+
 std::uint64_t RocksDatabase::bytes() const { return LiveFileBytes(*db_) + unflushed_bytes(); }
 
 // In this order, because a compaction counts as running before it stops being pending.
@@ -311,8 +290,8 @@ bool RocksDatabase::NeedsCompaction() const {
          Property(*db_, Properties::kNumRunningCompactions) > 0 || pass_token_.use_count() > 1;
 }
 
-Status RocksDatabase::Verify() const {
-  const rocksdb::Status status = VerifyDataFiles(*db_);
+Status RocksDatabase::Verify(const FileFilter& wanted) const {
+  const rocksdb::Status status = VerifyDataFiles(*db_, wanted);
   if (status.ok()) return {};
   const Error error = RocksError(status, path_);
   use_->OnReadError(error);
@@ -346,6 +325,32 @@ Status RocksDatabase::Compact() {
   return Rewrite(SIZE_MAX);
 }
 
+// Merging the tables shows which blobs are garbage, and removes the blob files that hold nothing
+// else. A full disk has no room for a second attempt.
+Status RocksDatabase::Reclaim() {
+  if (Status intact = VerifyBeforeRewrite(".sst"); !intact) return intact;
+  if (has_blobs_ && !disk_full()) {
+    Status merged = Rewrite(0);
+    if (!merged || !HasMuchBlobGarbage(*db_)) return merged;
+  }
+  Status intact = has_blobs_ ? VerifyBeforeRewrite(".blob") : Status();
+  return intact ? Rewrite(SIZE_MAX) : intact;
+}
+
+// A compaction that meets damage stops the database, and with it the writes of all other keys.
+Status RocksDatabase::VerifyBeforeRewrite(std::string_view suffix) const {
+  const PacedScope paced(shared_->scheduler(), [this] { return shared_->CompactionPriority(); });
+  return Verify([&](std::string_view name) { return !closing_ && name.ends_with(suffix); });
+}
+
+Result<FileContents> RocksDatabase::MeasureFiles() const {
+  FileContents contents;
+  const rocksdb::Status status = ReadFileContents(*db_, &contents);
+  if (status.ok()) return contents;
+  ReportIfUnreadable(*use_, status, path_);
+  return RocksError(status, path_);
+}
+
 // On a full disk it would fail again after each flush. Deletes lead to Compact there.
 Status RocksDatabase::CollectBlobs() {
   collection_queued_ = false;
@@ -358,7 +363,7 @@ Status RocksDatabase::LiftIfIdle() { return NeedsCompaction() || disk_full() ? S
 
 Status RocksDatabase::Lift() {
   const std::lock_guard lock(last_level_mutex_);
-  if (closing_) return EngineClosed(*this);
+  if (closing_) return ClosedError();
   if (Status idle = CheckNoFlushIsRetried(); !idle) return idle;
   if (tables_stuck_) return TablesStuck(*this);
   Status lifted = CompactionResult(LiftLastLevel(*db_, closing_));
@@ -375,8 +380,7 @@ Status RocksDatabase::Rewrite(std::size_t blob_files) {
   if (Status lifted = Lift(); !lifted) return lifted;
   if (Status flushed = Flush(); !flushed) return flushed;
   // Drawing on the reserve stops writes. But each group rewrites the tables, so it cannot be tiny.
-  const std::uint64_t tables = Property(*db_, rocksdb::DB::Properties::kLiveSstFilesSize);
-  const std::uint64_t spare = std::max({shared_->spare_bytes(), 4 * tables, bytes() / 16});
+  const std::uint64_t spare = std::max({shared_->spare_bytes(), 4 * table_bytes(), bytes() / 16});
   for (const std::uint64_t last_file : GroupBlobFiles(BlobFilesOf(*db_), blob_files, spare)) {
     if (Status rewritten = RewriteUpTo(last_file); !rewritten) return rewritten;
   }
@@ -409,7 +413,7 @@ std::shared_ptr<FilterPass> RocksDatabase::NewFilterPass() {
 
 Status RocksDatabase::FilterStep(FilterPass& pass) {
   constexpr auto kConflictPause = std::chrono::milliseconds(20);
-  if (closing_) return EngineClosed(*this);
+  if (closing_) return ClosedError();
   if (tables_stuck_) return TablesStuck(*this);
   const rocksdb::Status step = [&] {
     const PacedScope paced(shared_->scheduler(), [this] { return shared_->CompactionPriority(); });
@@ -427,148 +431,13 @@ Status RocksDatabase::FilterStep(FilterPass& pass) {
 }
 
 Status RocksDatabase::CompactionResult(const rocksdb::Status& status) const {
-  if (closing_) return EngineClosed(*this);
+  if (closing_) return ClosedError();
   ReportIfUnreadable(*use_, status, path_);  // no listener hears of CompactFiles
   if (IsTableWithoutSpace(status)) {
     return Error(Errc::kNoSpace, path_ + ": compaction needs free space for the remaining keys");
   }
   return ToWriteStatus(status, path_);
 }
-
-RocksEngine::RocksEngine(std::shared_ptr<RocksDatabase> database, EnginePools pools,
-                         std::string staging)
-    : database_(std::move(database)), pools_(std::move(pools)), staging_(std::move(staging)) {}
-
-void RocksEngine::WriteInBackground(std::shared_ptr<const RowTable> table, Done done) {
-  pools_.writes->Submit(database_->use(),
-                        [database = database_, table = std::move(table), done = std::move(done)] {
-                          if (database->use()->engine_alive())
-                            done(database->Write(table->Changes()));
-                        });
-}
-
-// Asked for every write of a client, and RocksDB's answer takes three properties: a database falls
-// behind by flushes and by much that is written, not by one row.
-bool RocksEngine::Stalled() const {
-  if (DiskFull()) return false;  // only deletes arrive, and compaction may depend on them
-  const std::uint64_t stage = database_->stage();
-  if (!stalled_ && stage == looked_at_stage_) return false;
-  looked_at_stage_ = stage;
-  const bool before = std::exchange(stalled_, FallsBehind(database_->db()));
-  if (stalled_ && !before) database_->CountStall();
-  return stalled_;
-}
-
-Result<std::optional<std::string>> RocksEngine::Get(std::string_view key) const {
-  return GetRocksRow(*database_, key, ReadMode::kBlocking);
-}
-
-StoredRow RocksEngine::TryGet(std::string_view key) const {
-  return GetRocksRow(*database_, key, ReadMode::kNonBlocking);
-}
-
-void RocksEngine::TryGetMany(std::span<const std::string_view> keys,
-                             const KeyVisitor& visit) const {
-  TryGetRocksRows(*database_, keys, visit);
-}
-
-std::unique_ptr<RowView> RocksEngine::View() const { return NewRocksView(database_); }
-
-std::unique_ptr<RowView> RocksEngine::UnpinnedView() const {
-  return NewRocksView(database_, /*pinned=*/false);
-}
-
-void RocksEngine::GetInBackground(std::string key, std::function<void(StoredRow)> done) {
-  SubmitRead([database = database_, key = std::move(key), done = std::move(done)] {
-    const auto read = [&] { return GetRocksRow(*database, key, ReadMode::kBlocking); };
-    done(database->shared().TimeRowRead(read));
-  });
-}
-
-void RocksEngine::ReadInBackground(std::function<void(const RowView&)> job) {
-  SubmitRead([view = std::shared_ptr<RowView>(View()), job = std::move(job)] { job(*view); });
-}
-
-void RocksEngine::SubmitRead(Task read) {
-  database_->CountBackgroundRead();
-  pools_.reads->Submit(database_->use(), [use = database_->use().get(), read = std::move(read)] {
-    if (use->engine_alive()) read();
-  });
-}
-
-void RocksEngine::Compact(Done done) {
-  if (!database_->QueueCompaction() && !done) return;
-  SubmitCompaction(&RocksDatabase::Compact, std::move(done));
-}
-
-void RocksEngine::RunCompactionFilter(Done done) {
-  pools_.compactions->Submit(nullptr, FilterJob{pools_.compactions.get(), database_,
-                                                database_->use(), database_->NewFilterPass(),
-                                                database_->filter().version(), std::move(done)});
-}
-
-// A queued compaction does not hold the database: closing it would wait for the compactions of
-// other replicas.
-void RocksEngine::SubmitCompaction(Status (RocksDatabase::*compact)(), Done done) {
-  pools_.compactions->Submit(nullptr, [weak = std::weak_ptr(database_), use = database_->use(),
-                                       compact, done = std::move(done)] {
-    Status status = Error(Errc::kCancelled, "the database is closed");
-    use->JobQueued();
-    if (const auto database = weak.lock()) status = (*database.*compact)();
-    if (done) done(status);
-    use->JobDone();
-  });
-}
-
-void RocksEngine::Flush(Done done) {
-  if (database_->QueueBlobCollection()) SubmitCompaction(&RocksDatabase::CollectBlobs, nullptr);
-  if (database_->QueueLift()) SubmitCompaction(&RocksDatabase::LiftIfIdle, nullptr);
-  const auto shared_done = std::make_shared<Done>(std::move(done));
-  const bool queued = pools_.jobs->Submit(database_->use(), [database = database_, shared_done] {
-    if (!database->use()->engine_alive()) return (*shared_done)(EngineClosed(*database));
-    (*shared_done)(database->Flush());
-  });
-  if (!queued) (*shared_done)(EngineClosed(*database_));
-}
-
-void RocksEngine::Checkpoint(SnapshotDone done) {
-  static std::atomic<std::uint64_t> number{0};
-  const std::string directory =
-      staging_ + "/" + std::string(kCheckpointPrefix) + std::to_string(++number);
-  const auto shared_done = std::make_shared<SnapshotDone>(std::move(done));
-  const bool queued = pools_.jobs->Submit(
-      database_->use(), [database = database_, shared_done, directory, removals = pools_.removals] {
-        if (!database->use()->engine_alive()) return (*shared_done)(EngineClosed(*database));
-        if (Status flushed = database->Flush(/*for_checkpoint=*/true); !flushed)
-          return (*shared_done)(flushed.error());
-        (*shared_done)(
-            FreezeRocks(database->db(), directory, database->files(), removals, database->use()));
-      });
-  if (!queued) (*shared_done)(EngineClosed(*database_));
-}
-
-void RocksEngine::Verify(Done done) {
-  RunInBackground([database = database_, done = std::move(done)] { done(database->Verify()); });
-}
-
-void RocksEngine::RunInBackground(std::function<void()> job) {
-  pools_.paced->Submit(database_->use(), std::move(job));
-}
-
-std::optional<double> RocksEngine::GarbageLimit() const {
-  RocksShared& shared = database_->shared();
-  const std::uint64_t spare = shared.spare_bytes();
-  const std::uint64_t all = shared.counts().total_bytes();
-  if (spare >= all / 2) return std::nullopt;
-  // A compaction must not itself fill the disk. Only blob files can be rewritten in parts.
-  const auto tables = Property(database_->db(), rocksdb::DB::Properties::kLiveSstFilesSize);
-  if (tables > spare && !DiskFull()) return std::nullopt;
-  return static_cast<double>(spare) / 2 / static_cast<double>(all);
-}
-
-std::uint64_t RocksEngine::ApproximateBytes() const { return database_->bytes(); }
-
-std::uint64_t RocksEngine::UnflushedBytes() const { return database_->unflushed_bytes(); }
 
 Result<std::shared_ptr<RocksDatabase>> OpenRocksDatabase(const std::string& path, bool create,
                                                          std::shared_ptr<RocksShared> shared,

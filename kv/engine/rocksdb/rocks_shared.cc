@@ -19,6 +19,7 @@
 #include "kv/engine/rocksdb/nonblocking_files.h"
 #include "kv/engine/rocksdb/replica_files.h"
 #include "kv/engine/rocksdb/rocks_checksum.h"
+#include "kv/engine/rocksdb/rocks_contents.h"
 #include "kv/engine/rocksdb/rocks_files.h"
 #include "kv/engine/rocksdb/rocks_recovery.h"
 #include "kv/engine/rocksdb/rocks_reserve_files.h"
@@ -228,6 +229,7 @@ rocksdb::Options RocksShared::RowOptions() const {
   options.file_checksum_gen_factory = WholeFileChecksums();
   options.allow_fallocate = false;  // each flush would take 18 MiB, or all that is left
   options.listeners.push_back(counts_);
+  options.table_properties_collector_factories.push_back(NewRowCounterFactory());
   options.table_factory = row_tables_;
   // Turning compression off halves the CPU time, but only incompressible values gain.
   options.compression = rocksdb::kLZ4Compression;

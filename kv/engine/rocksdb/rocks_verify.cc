@@ -69,11 +69,12 @@ rocksdb::Status CheckDataFiles(rocksdb::DB& db) {
   });
 }
 
-rocksdb::Status VerifyDataFiles(rocksdb::DB& db) {
+rocksdb::Status VerifyDataFiles(rocksdb::DB& db, const FileFilter& wanted) {
   if (rocksdb::Status sizes = CheckDataFiles(db); !sizes.ok()) return sizes;
   const Result<FileChecksums> sums = ChecksumsOf(db, db.GetName());
   if (!sums) return rocksdb::Status::Corruption(sums.error().detail());
   return CheckEachDataFile(db, [&](const std::string& name, std::uint64_t /*bytes*/) {
+    if (wanted && !wanted(name)) return rocksdb::Status::OK();
     const std::string path = db.GetName() + "/" + name;
     FileChecksum sum;
     rocksdb::Status read = AddWholeFile(*db.GetFileSystem(), path, sum);

@@ -4,12 +4,17 @@
 
 #include <rocksdb/db.h>
 
+#include <functional>
+#include <string_view>
+
 namespace decree::store {
 
 // Only their sizes. DB::Open checks no blob file, and from RocksDB 10.5 on only some of the tables.
 rocksdb::Status CheckDataFiles(rocksdb::DB& db);
 
 // Also reads every byte. DB::VerifyFileChecksums would report a failed read as corruption.
-rocksdb::Status VerifyDataFiles(rocksdb::DB& db);
+// It reads only the files whose names `wanted` accepts.
+using FileFilter = std::function<bool(std::string_view name)>;
+rocksdb::Status VerifyDataFiles(rocksdb::DB& db, const FileFilter& wanted = nullptr);
 
 }  // namespace decree::store

@@ -4,7 +4,7 @@
 // - requests that other nodes forward, which count against the node that received them;
 // - batches across shards that get large values, below format level 3;
 // - a backup, for which each worker remembers up to 32 MiB of recently written keys;
-// - read snapshots, which keep recent writes of up to a quarter of the budget;
+// - very many read snapshots, which may take up to a quarter of the budget;
 // - several stalled peers at once, each with its own queue;
 // - many busy replicas, each with its sessions and the keys of its writes in flight.
 #include "server/node/common/memory_budget.h"

@@ -1,6 +1,8 @@
 // A replica's rows as of one slot, held for read snapshots. Any thread may read and destroy it.
 #pragma once
 
+#include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -13,14 +15,17 @@
 
 namespace decree::node {
 
+// How many PinnedViews a replica has. They may be destroyed on any thread, and at a stop even after
+// the replica.
+using ViewCount = std::shared_ptr<const std::atomic<std::size_t>>;
+
 struct PinnedView {
   // Keeps `rows` alive, also once its replica has closed. It must be destroyed after `view`.
   std::shared_ptr<const void> replica;
   std::shared_ptr<const void> unfiltered;  // see SplitCompactor::PinRows
   store::PendingRows* rows = nullptr;
   std::uint64_t rows_version = 0;
-  store::RowLayers layers;  // of `view`, to count their memory
-  std::unique_ptr<store::RowView> view;
+  std::shared_ptr<const store::HeldView> view;
 
   DiskHealth* disk_health = nullptr;
   NodeId node;

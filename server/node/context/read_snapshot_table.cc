@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "kv/base/mark.h"
@@ -14,6 +15,9 @@ constexpr Duration kAttemptLifetime = 15s;  // longer than all its rounds
 constexpr Duration kRenewalSlack = 250ms;
 constexpr int kRenewalsPerTtl = 8;
 constexpr Duration kCountInterval = 1s;
+// A replica that has just moved away is still flushing its rows.
+constexpr int kCountsOverLimit = 5;
+constexpr std::uint64_t kViewBytes = 768;  // a PinnedView, and the engine's objects behind it
 
 Duration TtlOf(const SnapshotLease& lease) { return milliseconds(lease.ttl_ms); }
 
@@ -26,13 +30,12 @@ bool HoldsNeededSpace(const PinnedViews::value_type& entry) {
 }
 
 std::uint64_t BytesOf(const std::set<const PinnedViews*>& sets) {
-  std::set<const store::RowTable*> tables;
+  std::set<const store::PendingRows*> replicas;
   std::uint64_t bytes = 0;
   for (const PinnedViews* views : sets) {
     for (const auto& [shard, view] : *views) {
-      for (const store::RowLayer& layer : view->layers) {
-        if (tables.insert(layer.table.get()).second) bytes += layer.table->bytes();
-      }
+      bytes += kViewBytes + view->view->table_bytes();
+      if (replicas.insert(view->rows).second) bytes += view->rows->RetiredBytes();
     }
   }
   return bytes;
@@ -75,8 +78,6 @@ Status ReadSnapshotTable::Admit(const SnapshotLease& lease) {
   return CheckLimits(lease);
 }
 
-// A refusal of new snapshots is enough to bound the memory, because the tables of a view stop
-// growing when they are frozen.
 Status ReadSnapshotTable::CheckLimits(const SnapshotLease& lease) {
   std::size_t alike = 0;
   std::size_t of_owner = 0;
@@ -117,6 +118,36 @@ void ReadSnapshotTable::CountMemory() {
   bytes_ = BytesOf(all);
   bytes_by_owner_.clear();
   for (const auto& [owner, sets] : by_owner) bytes_by_owner_[owner] = BytesOf(sets);
+}
+
+// What snapshots keep can grow after their admission. Those that keep the most end first.
+std::vector<ReadSnapshotTable::Entries::node_type> ReadSnapshotTable::EnforceMemoryLimit() {
+  std::vector<Entries::node_type> ended;
+  const auto excess = [this] {
+    std::set<const PinnedViews*> all;
+    for (const auto& [number, entry] : snapshots_) {
+      if (!entry.lease.for_backup) all.insert(entry.views.get());
+    }
+    return std::max(BytesOf(all), memory_limit_) - memory_limit_;
+  };
+  std::uint64_t to_free = bytes_ > memory_limit_ ? excess() : 0;
+  counts_over_limit_ = to_free > 0 ? counts_over_limit_ + 1 : 0;
+  if (counts_over_limit_ < kCountsOverLimit) return ended;
+  std::vector<std::tuple<std::uint64_t, Instant, std::uint64_t>> order;  // the newest among equals
+  for (const auto& [number, entry] : snapshots_) {
+    if (entry.lease.for_backup) continue;
+    order.emplace_back(BytesOf({entry.views.get()}), entry.taken, number);
+  }
+  std::ranges::sort(order, std::greater());
+  for (const auto& [bytes, taken, number] : order) {
+    if (to_free == 0) break;
+    SOMETIMES(read_snapshot_ended_for_memory);
+    ended.push_back(snapshots_.extract(number));
+    // Views may be shared, so their sizes only say when to count again.
+    to_free = bytes < to_free ? to_free - bytes : excess();
+  }
+  CountMemory();
+  return ended;
 }
 
 ReadSnapshotTable::Entry* ReadSnapshotTable::FindAndRenew(std::uint64_t number, Instant now) {
@@ -188,10 +219,12 @@ std::vector<SnapshotLease> ReadSnapshotTable::Maintain(Instant now) {
     return now >= entry.expires ||
            (thorough && is_snapshot && std::ranges::any_of(*entry.views, HoldsNeededSpace));
   });
+  std::vector<Entries::node_type> ended;  // destroyed without the lock
   const std::lock_guard lock(mutex_);
   if (thorough) {
     next_count_ = now + kCountInterval;
     CountMemory();
+    ended = EnforceMemoryLimit();
   }
   std::vector<SnapshotLease> used;
   for (auto& [number, entry] : snapshots_) {

@@ -48,7 +48,7 @@ class ReadSnapshotTable {
   // How often Maintain must be called while the table is not empty.
   static constexpr Duration kMaintenanceInterval = 100ms;
 
-  // Call it before any other. The limit is for recent writes that views keep in memory.
+  // Call it before any other. The limit is for all that views keep in memory.
   void SetMemoryLimit(std::uint64_t bytes) { memory_limit_ = bytes; }
 
   // `cut` may be null. Views that are not kept end by themselves.
@@ -67,8 +67,8 @@ class ReadSnapshotTable {
   void EndViewsOf(const store::PendingRows& rows);
   void Clear();
 
-  // Ends what has expired or keeps a full disk full. Returns the snapshots whose other holders have
-  // to hear of a use.
+  // Ends what has expired, keeps a full disk full or exceeds the memory limit. Returns the
+  // snapshots whose other holders have to hear of a use.
   std::vector<SnapshotLease> Maintain(Instant now);
   bool empty() const;
   void CountPause(Duration length);
@@ -94,6 +94,7 @@ class ReadSnapshotTable {
   Status CheckLimits(const SnapshotLease& lease);
   void CountMemory();
   SnapshotLimitPercents UsageOfLimits() const;
+  std::vector<Entries::node_type> EnforceMemoryLimit();
 
   std::uint64_t memory_limit_ = 0;
   mutable std::mutex mutex_;
@@ -102,6 +103,7 @@ class ReadSnapshotTable {
   std::uint64_t bytes_ = 0;  // as of the last count
   std::map<std::uint64_t, std::uint64_t> bytes_by_owner_;
   Instant next_count_;
+  int counts_over_limit_ = 0;  // in a row
   std::uint64_t pauses_ = 0;
   Duration paused_{};
 };

@@ -373,6 +373,12 @@ void ReplicaHost::Fail(const Error& error) {
   driver_.owner().HostFailed(*this, error);
 }
 
+std::shared_ptr<store::PendingRows> ReplicaHost::RetireRows() {
+  DECREE_CHECK(closed());
+  rows_->Retire();
+  return rows_;
+}
+
 void ReplicaHost::Close() {
   if (closed()) return;
   context_.Close();

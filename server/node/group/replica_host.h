@@ -88,6 +88,7 @@ class ReplicaHost final : public HostLoop,
   const ReplicaKey& key() const { return context_.key(); }
   store::Disk& disk() const { return context_.disk(); }
   store::PendingRows& rows() const { return *rows_; }
+  std::shared_ptr<store::PendingRows> RetireRows();    // after Close, for views that outlive it
   consensus::Replica& replica() { return *replica_; }  // only the service may step it
   const consensus::Replica& replica() const { return *replica_; }
   const store::MachineFacts& facts() const { return machine_->facts(); }
@@ -139,7 +140,7 @@ class ReplicaHost final : public HostLoop,
   ReplicaDriver& driver_;
   ReplicaService& service_;
   std::weak_ptr<ReplicaHost> self_;
-  const std::unique_ptr<store::PendingRows> rows_;
+  const std::shared_ptr<store::PendingRows> rows_;
   const std::unique_ptr<store::StateMachine> machine_;
   const std::unique_ptr<consensus::Replica> replica_;
   ReplicaContext context_;

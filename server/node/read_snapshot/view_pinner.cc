@@ -14,8 +14,7 @@ std::shared_ptr<const PinnedView> ViewPinner::Pin() const {
   if (!DECREE_BUG(SNAPSHOT_LOSES_SPLIT_ROWS)) pinned->unfiltered = compactor_.PinRows();
   pinned->rows = &rows_;
   pinned->rows_version = rows_.version();
-  pinned->layers = rows_.Layers();
-  pinned->view = rows_.View();
+  pinned->view = rows_.NewHeldView();
   pinned->disk_health = &context_.disk_health();
   pinned->node = context_.env().node();
   pinned->shard = context_.key().shard;

@@ -40,7 +40,7 @@ class ViewPinner {
   std::shared_ptr<store::RowCut> TakeCut() const;  // of what a backup restores
   bool IsFenced() const;                           // by a backup, against transactions
   store::ShardStamp Stamp() const { return store::StampOf(kv_); }
-  bool HasViews() const { return *views_ != 0; }
+  ViewCount views() const { return views_; }
 
   // A linearizable read of the prefix. Nothing else is needed for a snapshot of one shard.
   void WhenReadable(std::string prefix, Then then, RpcReply&& reply);
@@ -70,7 +70,6 @@ class ViewPinner {
   ReadQueue& reads_;
   const SplitCompactor& compactor_;
 
-  // A view may be destroyed on any thread, and at a stop even after the host.
   const std::shared_ptr<std::atomic<std::size_t>> views_ =
       std::make_shared<std::atomic<std::size_t>>(0);
   // Attempts follow one another, so a later step replaces the one that waits.

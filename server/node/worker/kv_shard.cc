@@ -42,7 +42,7 @@ KvShard::KvShard(HostEnv& env, ReplicaDriver& driver, RecoveredReplica recovered
                 [this](ReadExecutor::Body body) { return rows_.ResponseOf(std::move(body)); }),
       publisher_(context(), host().replica(), host().rows(), kv, tombstones_, host().clock()),
       reads_(host(), kv, locks_, rows_, executor_, publisher_.state()),
-      compactions_(host().rows()),
+      compactions_(context(), host(), host().rows(), kv, host().damage()),
       watches_(context(), host(), kv, host().leadership(), writes_, reads_),
       sweeper_(context(), host(), host().replica(), host().rows(), kv, writes_),
       split_compactor_(context(), host(), host().replica(), host().rows(), kv),
@@ -73,7 +73,7 @@ bool KvShard::ReleaseReadLease() {
 void KvShard::OnTick() {
   recovery_.RunIfDue();
   locks_.RunIfDue();
-  compactions_.CompactIfDue(context().Now());
+  compactions_.RunIfDue(context().Now());
   sweeper_.RunIfDue();
   recounter_.RunIfDue();
   if (ShouldHandOver()) host().HandOver();
@@ -117,7 +117,7 @@ Instant KvShard::Reschedule() { return std::min(deadline(), writes_.ScheduleExpi
 void KvShard::OnApplied(const AppliedRun& run, Instant started, Instant ended) {
   prefetcher_.SearchExpiry();
   publisher_.Publish();
-  compactions_.OnApplied(kv_.removals(), ended);
+  compactions_.OnApplied(ended);
   for (PendingWrite& conflict : proposer().OnApplied(run, started, ended)) {
     locks_.Retry(std::move(conflict));
   }

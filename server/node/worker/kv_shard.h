@@ -49,7 +49,7 @@ class KvShard final : public ShardReplica {
   void TrimMemory() override { kv_.TrimHeads(); }
   bool ReleaseReadLease() override;
   bool HasDirectReaders() const override { return publisher_.HasReaders(); }
-  bool HasViews() const override { return pinner_.HasViews(); }
+  ViewCount views() const override { return pinner_.views(); }
 
  private:
   // ---- ReplicaService ----

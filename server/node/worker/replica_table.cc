@@ -44,7 +44,7 @@ void ReplicaTable::Open(store::Disk& disk, ReplicaKey key, const consensus::Conf
   if (entries_.contains(key)) return done({});
   if (!repairs_.OnOpening(key, received)) received.reset();
   // The disk would refuse while the former rows are open, and the received ones would be lost.
-  const auto is_former = [key](const auto& closed) { return closed->host().key() == key; };
+  const auto is_former = [key](const Closed& closed) { return closed.key == key; };
   if (std::ranges::any_of(still_read_, is_former)) {
     const auto again = [=, this, &disk] { Open(disk, key, genesis, room, received, done); };
     env_.executor().RunAt(env_.executor().Now() + kReaderPollInterval, scope_.Guard(again));
@@ -118,24 +118,25 @@ void ReplicaTable::Close(ReplicaKey key) {
 
 bool ReplicaTable::Retire(ReplicaKey key) {
   repairs_.Cancel(key);
-  TakeOut(key);
-  return std::ranges::any_of(still_read_, [key](const std::shared_ptr<ShardReplica>& closed) {
-    return closed->host().key() == key && closed->HasViews();
-  });
+  TakeOut(key, /*retired=*/true);
+  return std::ranges::any_of(
+      still_read_, [key](const Closed& closed) { return closed.key == key && closed.HasViews(); });
 }
 
 // Its rows are about to be replaced, or its disk is out of service.
 void ReplicaTable::CloseHost(ReplicaKey key) {
   const auto found = entries_.find(key);
-  if (found != entries_.end()) EndViewsOf(*found->second.replica);
-  TakeOut(key);
+  if (found != entries_.end()) {
+    EndViewsOf(found->second.replica->views(), found->second.replica->host().rows());
+  }
+  TakeOut(key, /*retired=*/false);
 }
 
-void ReplicaTable::EndViewsOf(ShardReplica& replica) {
-  if (replica.HasViews()) env_.resources().read_snapshots.EndViewsOf(replica.host().rows());
+void ReplicaTable::EndViewsOf(const ViewCount& views, const store::PendingRows& rows) {
+  if (views && *views != 0) env_.resources().read_snapshots.EndViewsOf(rows);
 }
 
-void ReplicaTable::TakeOut(ReplicaKey key) {
+void ReplicaTable::TakeOut(ReplicaKey key, bool retired) {
   const auto found = entries_.find(key);
   if (found == entries_.end()) return;
   transfers_.DropReplica(key);
@@ -143,18 +144,29 @@ void ReplicaTable::TakeOut(ReplicaKey key) {
   entries_.erase(found);
   replica->host().Close();
   HostChanged(replica->host());
-  still_read_.push_back(replica);
+  KeepWhileRead(replica, retired);
   DestroyUnread();
 }
 
-// The worker never waits for a reader, and a reader never has to close a database.
+void ReplicaTable::KeepWhileRead(const std::shared_ptr<ShardReplica>& replica, bool retired) {
+  const ReplicaHost& host = replica->host();
+  DECREE_CHECK(host.closed());
+  still_read_.push_back({host.key(), &host.disk(), replica->views(), retired, nullptr, replica});
+}
+
+// The worker never waits for a reader, and a reader never has to close a database. A view may last
+// for hours, so it keeps neither the replica's log nor its caches.
 void ReplicaTable::DestroyUnread() {
-  std::erase_if(still_read_, [](const std::shared_ptr<ShardReplica>& replica) {
-    DECREE_CHECK(replica->host().closed());
-    return !replica->HasDirectReaders() && !replica->HasViews();
-  });
+  for (Closed& closed : still_read_) {
+    if (!closed.replica || closed.replica->HasDirectReaders()) continue;
+    if (closed.HasViews() && !closed.retired) continue;
+    if (closed.HasViews()) closed.rows = closed.replica->host().RetireRows();
+    closed.replica.reset();
+  }
+  std::erase_if(still_read_,
+                [](const Closed& closed) { return !closed.replica && !closed.HasViews(); });
   if (still_read_.empty()) return;
-  const bool viewed = std::ranges::all_of(still_read_, &ShardReplica::HasViews);
+  const bool viewed = std::ranges::all_of(still_read_, &Closed::HasViews);
   const Instant next = env_.executor().Now() + (viewed ? kViewPollInterval : kReaderPollInterval);
   still_read_timer_.Set(env_.executor(), next, [this] { DestroyUnread(); });
 }
@@ -162,8 +174,9 @@ void ReplicaTable::DestroyUnread() {
 void ReplicaTable::CloseDisk(const store::Disk& disk) {
   closed_disks_.insert(&disk);
   repairs_.CancelAll(&disk);
-  for (const std::shared_ptr<ShardReplica>& retired : still_read_) {
-    if (&retired->host().disk() == &disk) EndViewsOf(*retired);
+  for (const Closed& closed : still_read_) {
+    if (closed.disk != &disk) continue;
+    EndViewsOf(closed.views, closed.replica ? closed.replica->host().rows() : *closed.rows);
   }
   std::vector<ReplicaKey> gone;
   for (const auto& [key, entry] : entries_) {
@@ -175,7 +188,7 @@ void ReplicaTable::CloseDisk(const store::Disk& disk) {
 void ReplicaTable::CloseAll() {
   DECREE_CHECK(env_.closed());  // or an opening that is under way would add a replica
   for (const auto& [key, entry] : entries_) entry.replica->host().Close();
-  for (const auto& [key, entry] : entries_) still_read_.push_back(entry.replica);
+  for (const auto& [key, entry] : entries_) KeepWhileRead(entry.replica, /*retired=*/false);
   entries_.clear();
   DestroyUnread();
 }

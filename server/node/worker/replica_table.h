@@ -69,6 +69,17 @@ class ReplicaTable final : public HostTable, private HostOwner {
     KvShard* kv = nullptr;
     PlacementShard* placement = nullptr;
   };
+  // A closed replica that is still being read.
+  struct Closed {
+    bool HasViews() const { return views && *views != 0; }
+
+    ReplicaKey key;
+    const store::Disk* disk;
+    ViewCount views;
+    bool retired;  // it is being removed; otherwise its views are about to end
+    std::shared_ptr<store::PendingRows> rows;  // set once only views need it
+    std::shared_ptr<ShardReplica> replica;     // until then
+  };
   struct Opening {
     store::Disk* disk;
     ReplicaKey key;
@@ -89,8 +100,9 @@ class ReplicaTable final : public HostTable, private HostOwner {
   Status OnLoaded(const Opening& opening, Result<StoredReplica<typename Shard::Machine>> stored);
   Status OnOpened(const Opening& opening, const Status& opened, bool transferred);
   const Entry* FindBest(ShardId shard) const;
-  void TakeOut(ReplicaKey key);
-  void EndViewsOf(ShardReplica& replica);
+  void TakeOut(ReplicaKey key, bool retired);
+  void KeepWhileRead(const std::shared_ptr<ShardReplica>& replica, bool retired);
+  void EndViewsOf(const ViewCount& views, const store::PendingRows& rows);
   void DestroyUnread();
 
   WorkerEnv& env_;
@@ -99,7 +111,7 @@ class ReplicaTable final : public HostTable, private HostOwner {
   const Sender send_;
   ReplicaDriver driver_;
   boost::container::flat_map<ReplicaKey, Entry> entries_;
-  std::vector<std::shared_ptr<ShardReplica>> still_read_;  // closed
+  std::vector<Closed> still_read_;
   Timer still_read_timer_;
   std::set<const store::Disk*> closed_disks_;
   std::map<const store::Disk*, ConcurrencyLimit> loads_;  // of replicas that are being opened

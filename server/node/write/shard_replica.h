@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "server/node/common/node_rpc.h"
+#include "server/node/context/pinned_view.h"
 #include "server/node/group/replica_host.h"
 #include "server/node/write/proposer.h"
 
@@ -49,9 +50,10 @@ class ShardReplica : public std::enable_shared_from_this<ShardReplica>, protecte
   virtual void TrimMemory() {}  // call it regularly, also while the replica sleeps
   // Call it after follower reads were turned off. True: the lease is not released yet.
   virtual bool ReleaseReadLease() { return false; }
-  // While either is true, the rows are still being read, so a closed replica must stay in memory.
+  // While it is true, a closed replica must stay in memory.
   virtual bool HasDirectReaders() const { return false; }
-  virtual bool HasViews() const { return false; }
+  // Those of read snapshots, which need only its rows. Null: it never has any.
+  virtual ViewCount views() const { return nullptr; }
 
  protected:
   ShardReplica(HostEnv& env, ReplicaDriver& driver, RecoveredReplica recovered)

@@ -47,7 +47,7 @@ TEST_F(CompactionTriggerTest, ExpiredKeysCountAsDeleted) {
   EXPECT_EQ(CompactionsAfter(5s), 3U);
 }
 
-TEST_F(CompactionTriggerTest, OverwritesCountOnceTheyStopAndAmountToAQuarter) {
+TEST_F(CompactionTriggerTest, OverwritesCountOnceTheyStopAndAmountToAFifth) {
   Fill(100);
   Fill(15);
   EXPECT_EQ(CompactionsAfter(100s), 0U);
@@ -90,17 +90,76 @@ TEST_F(CompactionTriggerTest, ASteadyStreamOfDeletesNeedsMoreGarbage) {
   EXPECT_EQ(CompactionsAfter(0s), 3U);
 }
 
-TEST(FileGrowthTest, CountsFromTheSmallestSizeAndNoticesAFutileCompaction) {
-  FileGrowth growth;
-  for (const std::uint64_t bytes : {1000, 900, 1100}) growth.Observe(bytes);
-  EXPECT_EQ(growth.bytes(), 200U);
-  growth.OnCompactionStarted(200);
-  EXPECT_EQ(growth.bytes(), 0U);
-  for (const std::uint64_t bytes : {1090, 1300}) growth.Observe(bytes);
-  EXPECT_EQ(growth.futile_compactions(), 1U);
-  growth.OnCompactionStarted(200);
-  for (const std::uint64_t bytes : {1600, 1540, 1480}) growth.Observe(bytes);
-  EXPECT_EQ(growth.futile_compactions(), 0U);
+TEST_F(CompactionTriggerTest, LightTrafficDoesNotProlongABurst) {
+  Fill(100);
+  Fill(100);
+  for (int second = 0; second < 12; ++second) {
+    Verdict(cluster_.Put("heartbeat", "alive"));
+    cluster_.executor().RunFor(1s);
+  }
+  EXPECT_EQ(CompactionsAfter(0s), 3U);
+}
+
+TEST_F(CompactionTriggerTest, SteadyOverwritesAreLeftToTheEngineAtAnyRate) {
+  for (int round = 0; round < 100; ++round) {
+    Fill(1);
+    EXPECT_EQ(CompactionsAfter(3s), 0U);
+  }
+}
+
+TEST_F(CompactionTriggerTest, ACompactionBesideAViewIsRepeatedOnceTheViewEnds) {
+  Fill(10);
+  auto view = cluster_.AwaitLeader()->host().rows().NewHeldView();
+  Delete(0, 10);
+  EXPECT_EQ(CompactionsAfter(3s), 3U);
+  EXPECT_EQ(CompactionsAfter(600s), 3U);
+  view.reset();
+  EXPECT_EQ(CompactionsAfter(3s), 4U);
+  EXPECT_EQ(CompactionsAfter(600s), 4U);
+}
+
+TEST_F(CompactionTriggerTest, ShortViewsBesideALongOneCauseFewAttempts) {
+  Fill(10);
+  store::PendingRows& rows = cluster_.AwaitLeader()->host().rows();
+  auto long_view = rows.NewHeldView();
+  Delete(0, 10);
+  for (int second = 0; second < 1000; ++second) {
+    const auto short_view = rows.NewHeldView();
+    cluster_.executor().RunFor(1s);
+  }
+  const std::uint64_t attempts = CompactionsAfter(0s);
+  EXPECT_LE(attempts, 3U + 9);
+  long_view.reset();
+  EXPECT_EQ(CompactionsAfter(35s), attempts + 1);
+}
+
+TEST_F(CompactionTriggerTest, FutileCompactionsBecomeRare) {
+  Fill(10);
+  KvShard* const leader = cluster_.AwaitLeader();
+  leader->host().rows().Flush([](const Status& status) { EXPECT_TRUE(status); });
+  cluster_.executor().RunFor(1s);
+  const auto unknown_to_the_trigger = leader->host().rows().View();
+  Delete(0, 10);
+  const std::uint64_t within_a_minute = CompactionsAfter(60s);
+  EXPECT_GT(within_a_minute, 3U);
+  EXPECT_LE(CompactionsAfter(900s), within_a_minute + 4);
+}
+
+TEST(GarbageEstimateTest, IsExactWithoutBlobsAndABoundWithThem) {
+  store::MachineFacts live;
+  live.keys = 10;
+  live.data_bytes = 1000;
+  const GarbageEstimate plain = EstimateGarbage({12, 1500, 400}, live);
+  EXPECT_EQ(plain.at_least, 500 + 2 * kRowOverheadBytes);
+  EXPECT_EQ(plain.suspected, plain.at_least);
+  EXPECT_EQ(plain.at_most, plain.at_least);
+
+  live.data_bytes = 10 * 50'000;  // each value is compressed to 10,000 bytes
+  EXPECT_EQ(EstimateGarbage({10, 100'000, 10'000, 10, 100'000}, live).suspected, 0U);
+  const GarbageEstimate blobs = EstimateGarbage({13, 130'000, 10'000, 13, 130'000}, live);
+  EXPECT_EQ(blobs.at_least, 3 * kRowOverheadBytes);
+  EXPECT_EQ(blobs.suspected, 30'000 + 3 * kRowOverheadBytes);
+  EXPECT_GE(blobs.at_most, 3U * 50'000);
 }
 
 }  // namespace

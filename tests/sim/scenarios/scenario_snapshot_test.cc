@@ -322,6 +322,17 @@ TEST_F(SnapshotScenarioTest, NewOnesAreRefusedWhileTooMuchMemoryIsPinned) {
   EXPECT_EQ(TryTake().code, Errc::kOk);
 }
 
+TEST_F(SnapshotScenarioTest, TheNewestEndWhileTheyKeepTooMuchMemory) {
+  Form(1, {.shards = 1, .replicas = 1, .memory = {.pinned_bytes = 1000}});
+  PutAll("old");
+  const Snapshot first = Take();
+  world_.RunFor(2 * kSeconds);
+  const Snapshot second = Take();  // the first alone is within the limit
+  world_.RunFor(7 * kSeconds);
+  EXPECT_EQ(ScanAt(second).code, Errc::kSnapshotExpired);
+  ExpectAll(first, "old");
+}
+
 TEST_F(SnapshotScenarioTest, AFullDiskEndsItOnlyOnceItHoldsDeletedRows) {
   Form(1, {.shards = 1, .replicas = 1});
   PutAll("old");

@@ -126,6 +126,20 @@ class WatchedView : public store::RowView {
   const std::unique_ptr<store::RowView> view_;
 };
 
+class WatchedHolder : public store::ViewHolder {
+ public:
+  explicit WatchedHolder(std::weak_ptr<store::ViewHolder> holder) : holder_(std::move(holder)) {}
+  void Replace(std::unique_ptr<store::RowView> view) override {
+    if (const auto holder = holder_.lock()) {
+      holder->Replace(std::make_unique<WatchedView>(std::move(view)));
+    }
+  }
+  bool has_ended() const { return holder_.expired(); }
+
+ private:
+  const std::weak_ptr<store::ViewHolder> holder_;
+};
+
 // Says that it is stalled, when the disk does, and takes its time to flush. RocksDB reads clocks,
 // none of which changes an answer, where it opens, closes and reports: the ban is lifted there.
 class WatchedEngine : public store::Engine {
@@ -149,6 +163,10 @@ class WatchedEngine : public store::Engine {
   }
   std::unique_ptr<store::RowView> View() const override {
     return std::make_unique<WatchedView>(engine_->View());
+  }
+  void HoldView(const std::shared_ptr<store::ViewHolder>& holder) override {
+    std::erase_if(holders_, [](const auto& watched) { return watched->has_ended(); });
+    engine_->HoldView(holders_.emplace_back(std::make_shared<WatchedHolder>(holder)));
   }
   store::StoredRow TryGet(std::string_view key) const override {
     if (watch_.reads.misses()) return Errc::kBusy;
@@ -178,6 +196,10 @@ class WatchedEngine : public store::Engine {
     Flush([dropped = DeleteFilteredRows(), done](const Status& flushed) {
       done(dropped ? flushed : dropped);
     });
+  }
+  // It reports no garbage, because Compact removes none.
+  void MeasureFiles(Measured done) override {
+    RunInBackground([done = std::move(done)] { done(store::FileContents()); });
   }
   void SetCompactionFilter(std::shared_ptr<const store::CompactionFilter> filter) override {
     filter_ = filter;
@@ -214,6 +236,7 @@ class WatchedEngine : public store::Engine {
   }
 
   std::unique_ptr<store::Engine> engine_;
+  std::vector<std::shared_ptr<WatchedHolder>> holders_;
   std::shared_ptr<const store::CompactionFilter> filter_;
   const EngineWatch watch_;
 };
