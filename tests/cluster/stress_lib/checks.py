@@ -105,8 +105,17 @@ def check_gets(store, history, keys):
 
 
 def check_replicas(store):
+    def has_only_known_damage(shard):
+        """A replica that names a file which a step has damaged is right to fail the check."""
+        digests = {replica["digest"] for replica in shard["replicas"] if replica["digest"]}
+        intact = {digest for digest in digests
+                  if not any(path in digest for path in store.damaged_files)}
+        return intact != digests and len(intact) == 1
+
     def judge(done):
-        expect(not done.stdout or json.loads(done.stdout)["different"] == 0,
+        report = json.loads(done.stdout) if done.stdout else {"different": 0, "shards": []}
+        excused = sum(map(has_only_known_damage, report["shards"]))
+        expect(report["different"] <= excused,
                f"decree check: {done.stderr.decode()}{done.stdout[:3000].decode()}")
     store.run("-o", "json", "check", judge=judge)
 

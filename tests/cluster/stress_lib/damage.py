@@ -58,6 +58,7 @@ def damage(life, rng, node, how):
         expect(node.ended(DEADLINE_S) == 0, f"node {node.number} did not stop cleanly")
         path = rng.choice(_tables(node, shards) or [None])
         if path:
+            store.damaged_files.append(path)
             _HARMS[how](path, rng)
         life.note(f"({path or 'no table'} is {how})")
         node.spawn()

@@ -64,6 +64,10 @@ def _filler(compressible):
     return base64.b64encode(random.Random(0).randbytes(3 * MIB // 2), b"xy").decode()
 
 
+def is_incompressible(value):
+    return len(value) >= 100 and "abcdefghabcdefgh" not in value[:100]
+
+
 def make_values(rng, keys, sizes):
     """Each value begins with a generation and its key's number, unless it is too short."""
     generation = f"g{rng.getrandbits(24):06x}"

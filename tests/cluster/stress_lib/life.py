@@ -5,7 +5,7 @@ import random
 import time
 from concurrent import futures
 
-from stress_lib import checks, operations
+from stress_lib import checks, operations, resources
 from stress_lib.model import History, Interval, Model
 from stress_lib.readers import Readers
 from stress_lib.steps import EXCLUSIVE_KINDS, STEPS
@@ -126,6 +126,7 @@ class Life:
         self.store.expect_running()
         self.store.expect_no_failed_file()
         self.readers.expect_no_error()
+        resources.check_memory(self.store)
 
     def run(self, is_cancelled):
         """Raises Failure. False if it was cancelled."""

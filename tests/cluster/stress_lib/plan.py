@@ -130,6 +130,7 @@ def make_plan(seed, required=(), without=()):
                 add(Kind.LOAD, Kind.WRITE)
         for _ in range(rng.randint(2, 4)):
             add(Kind.OPERATION, Kind.MEMBERSHIP, Kind.DISTURBANCE)
+    add("space", chance=0.7)
     # The last check also covers what a compaction makes of the final state, beside a snapshot.
     add("snapshot", chance=0.7)
     add("compact")

@@ -2,7 +2,7 @@
 import collections
 import enum
 
-from stress_lib import damage, faults, imports, operations, salvage, writes
+from stress_lib import damage, faults, imports, operations, resources, salvage, writes
 
 # feature    A life enables a random subset of the features. None is always enabled.
 # kind       Where a plan puts it.
@@ -17,7 +17,7 @@ class Kind(enum.Enum):
     LOAD = enum.auto()  # writes enough to fill a new store
     WRITE = enum.auto()
     OPERATION = enum.auto()  # changes no key
-    MEMBERSHIP = enum.auto()  # starts or removes nodes
+    MEMBERSHIP = enum.auto()  # starts or removes nodes, or needs them undisturbed
     DISTURBANCE = enum.auto()  # may overlap the next step
 
 
@@ -56,6 +56,7 @@ STEPS = {
     "restore": Step("restores", Kind.MEMBERSHIP, 1, operations.draw_restore, operations.restore),
     "join": Step("joins", Kind.MEMBERSHIP, 2, operations.draw_join, operations.join),
     "drain": Step("drains", Kind.MEMBERSHIP, 2, operations.draw_drain, operations.drain),
+    "space": Step("space", Kind.MEMBERSHIP, 3, resources.draw_space, resources.space),
     "salvage": Step("salvages", Kind.MEMBERSHIP, 3, salvage.draw_salvage, salvage.salvage),
     "clean_stop": Step("stops", Kind.DISTURBANCE, 2, operations.draw_restart,
                        operations.clean_stop),

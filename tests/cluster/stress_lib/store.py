@@ -32,6 +32,7 @@ class Store(Cluster):
         self.shape = shape
         self.members = []  # the nodes that were started and not removed
         self.calls = {}  # of each node, if its system calls can fail
+        self.damaged_files = []  # by a step
         self._with_faults = with_faults
         self._stopped = set()
         self._disturbed_until = 0
