@@ -7,8 +7,8 @@ from typing import NamedTuple
 from . import (bulk, bulk_options, busy_watch, capacity, contention, distance, embedded, expiry,
                failover, floor, harness, http_rates, idle, large_shard, memory, move, native,
                overload, peers, placement, python_writes, range_commit, ranges, rates, read_cost,
-               read_leases, rebalance, request_cpu, restart, restore, scale_out, small, snapshots,
-               space, split, tail, tenfold, tombstones, watch, weak_node)
+               read_leases, rebalance, reclaim, request_cpu, restart, restore, scale_out, small,
+               snapshots, space, split, tail, tenfold, tombstones, watch, weak_node)
 from .rebalance import Scenario
 from .report import Figure, Report, number
 from .subject import Step, Subject
@@ -124,6 +124,9 @@ ROWS = {
     "prefix-delete-1": Row((functools.partial(bulk.delete, 1),)),
     "prefix-delete-64": Row((functools.partial(bulk.delete, 64),)),
     "space": Row((space.measure,)),
+    "reclaim": Row((reclaim.space,), default=False),
+    "snapshot-memory": Row((reclaim.snapshot_memory,), default=False),
+    "compacted": Row((reclaim.compacted_bytes,), max_rounds=None, default=False),
     "overwrite-64": Row((functools.partial(space.after_overwrites, 1),)),
     "overwrite-256": Row((functools.partial(space.after_overwrites, 4),)),
     "filling-disk": Row((placement.filling_disk,), default=False),
