@@ -182,7 +182,7 @@ bool MayNeedOneInstant(const ClientState& state, const ScanOptions& options) {
   const bool to_a_key = options.reverse ? !options.start.empty() : !options.end.empty();
   if (from_a_key && !to_a_key && options.prefix.empty()) return false;
   const std::shared_ptr<const ShardRanges> known = state.backend->KnownRanges();
-  return !known || known->roots() + known->splits() == 1;
+  return !known || known->boundaries() == 0;
 }
 
 // A seek often wants one row, so the default page size is reached in steps. Any other size is the

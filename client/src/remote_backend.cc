@@ -97,7 +97,7 @@ class RemoteBackend : public ClientBackend, public std::enable_shared_from_this<
   const std::shared_ptr<IoLoop> loop_;
   const std::shared_ptr<LinkShared> shared_;
   const std::shared_ptr<OperationQueue> queue_ = std::make_shared<OperationQueue>();
-  NewestValue<ShardRanges> ranges_{&ShardRanges::splits};
+  NewestValue<ShardRanges> ranges_{&ShardRanges::boundaries};
   // On the loop's thread only:
   MapFailureCourier courier_;
   std::unique_ptr<Router> router_;             // null once closed

@@ -36,6 +36,7 @@ class ShardRanges {
 
   std::uint32_t roots() const { return roots_; }
   std::uint32_t splits() const { return splits_; }
+  std::uint32_t boundaries() const { return roots_ + splits_ - 1; }  // between its shards
   bool Contains(ShardId shard) const;
   Depth DepthOf(ShardId shard) const;  // 0: it has never split, or does not exist
   ShardRange RangeOf(ShardId shard) const;

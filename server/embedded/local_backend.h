@@ -54,7 +54,7 @@ class NodeGate {
 
   // How many shards the cluster has, once somebody has seen the map; picks the worker.
   std::atomic<std::uint32_t> shards{0};
-  NewestValue<ShardRanges> ranges{&ShardRanges::splits};
+  NewestValue<ShardRanges> ranges{&ShardRanges::boundaries};
 
  private:
   Access access_;

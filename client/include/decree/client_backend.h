@@ -66,7 +66,7 @@ class ClientBackend {
   // thread that runs callbacks, for anything else. Calls made later answer kShuttingDown or
   // kCancelled.
   virtual void Close() = 0;
-  // A hint for grouping keys, at least as new as the last CountShards. Null: no split is known.
+  // A hint for grouping keys, at least as new as the last CountShards. Null: one shard or unknown.
   virtual std::shared_ptr<const ShardRanges> KnownRanges() const { return nullptr; }
   // Like ReadHere, for the other reads. An absent key has version 0, and `rows` stays empty or gets
   // an entry for each key. False or an empty entry: it takes a Start.
