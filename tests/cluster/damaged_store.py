@@ -6,6 +6,7 @@ import random
 import re
 import shutil
 import subprocess
+import time
 from pathlib import Path
 
 from harness import expect, wait_until
@@ -32,20 +33,26 @@ def newest(directory, pattern):
 
 
 class Store:
-    """A stopped single node. Its log has dropped all slots, unless `trimmed` is false."""
+    """A stopped single node. Its log has dropped all slots, unless `trimmed` is false.
 
-    def __init__(self, cluster, shards, *flags, before_stop=None, trimmed=True):
+    If `overwritten`, older files hold an older value of each key, which must never come back. An
+    intact store would compact those as soon as it starts."""
+
+    def __init__(self, cluster, shards, *flags, before_stop=None, trimmed=True, overwritten=True):
         self.cluster, self.node = cluster, cluster.first(shards, *flags)
         self.folder = Path(self.node.folder)
         rng = random.Random(1)
-        for _ in range(2):  # an older value, in an older file, must never come back
+        for generation in range(2 if overwritten else 1):
+            if trimmed and generation > 0:
+                self.restart()
+                time.sleep(0.3)  # after 0.1 s, a replica that has just opened looks for garbage
             self.values = {f"k{i:04}": rng.randbytes(5000 if i % 8 == 0 else 150).hex()
                            for i in range(120 * shards)}
             lines = "".join(f"{key}\t{value}\n" for key, value in self.values.items())
             run(cluster, "import", "--format", "tsv", "-", stdin=lines.encode())
-            if trimmed:
-                self.restart()  # a stop flushes a long log, and drops it
         if before_stop:
+            if trimmed:
+                self.restart()
             before_stop(self)
             run(cluster, "compact")
         self.shard_of, self.version_of = {}, {}
@@ -54,8 +61,9 @@ class Store:
             self.shard_of[key] = int(answer.headers["Decree-Shard"])
             self.version_of[key] = int(answer.etag.strip('"'))
         if trimmed:
-            self.restart()
-            self.stop()
+            if before_stop or not overwritten:
+                self.restart()
+            self.stop()  # a stop flushes a long log, and drops it
         else:
             self.node.kill()
         self._saved = cluster.path("saved")

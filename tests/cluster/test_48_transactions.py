@@ -81,7 +81,8 @@ def test_a_failed_batch_names_its_operation_and_changes_nothing(cluster):
                    answer.json()["outcome"] == "not_applied", f"{bad} at {index}: {answer}")
     answer = batch(node, puts("2") + [op("get", key) for key in large])
     expect(answer.status == 413 and answer.json()["op"] == len(KEYS) + 2, f"{answer}")
-    for extra, status in (([op("get", str(i)) for i in range(501)], 400), (puts("3")[:1], 400),
+    for extra, status in (([op("get", str(i)) for i in range(501)], 400),
+                          ([op("put", KEYS[0], value="3", if_absent=True)], 400),
                           ([op("add", "n", delta=INT64_MAX + 1)], 400),
                           (puts("x" * (1 << 20), large), 413)):
         answer = batch(node, puts("2") + extra)

@@ -88,8 +88,9 @@ def test_each_key_that_a_get_still_finds_is_saved(cluster):
     expect(not store.expect_values(report), report)
     expect("loses" not in report and "WARNING" not in report, report)
 
-    # Only the log has these writes. Some of them lie in the range of the damaged block.
-    store.reset()
+
+def test_writes_that_only_the_log_has_are_saved_beside_a_damaged_block(cluster):
+    store = Store(cluster, 1, overwritten=False)
     store.node.start()
     for key in list(store.values)[::4]:
         store.values[key + "a"], store.shard_of[key + "a"] = "new", 0
@@ -129,7 +130,7 @@ def _found(store, keys):
 
 
 def test_a_damaged_log_is_applied_up_to_its_first_gap(cluster):
-    store = Store(cluster, 1)
+    store = Store(cluster, 1, overwritten=False)
     log = store.folder / "log"
     for name, damage, kept in (
             ("flipped", lambda: _flip_in_log(store, b"<late07>"), 7),
@@ -152,7 +153,7 @@ def test_a_damaged_log_is_applied_up_to_its_first_gap(cluster):
 
 
 def test_a_damaged_log_that_provably_has_all_writes_loses_nothing(cluster):
-    store = Store(cluster, 2)
+    store = Store(cluster, 2, overwritten=False)
     log = store.folder / "log"
 
     def cut_the_unused_end():
@@ -170,7 +171,7 @@ def test_a_damaged_log_that_provably_has_all_writes_loses_nothing(cluster):
 
 
 def test_a_gap_in_the_log_spares_the_shards_that_wrote_after_it(cluster):
-    store = Store(cluster, 2)
+    store = Store(cluster, 2, overwritten=False)
     versions = _write_to_the_log(store)
     store.node.start()
     shard_of = {key: store.call("GET", key).headers["Decree-Shard"] for key in versions}
@@ -183,7 +184,7 @@ def test_a_gap_in_the_log_spares_the_shards_that_wrote_after_it(cluster):
 
 
 def test_no_slot_after_a_missing_segment_is_applied(cluster):
-    store = Store(cluster, 1, trimmed=False)
+    store = Store(cluster, 1, trimmed=False, overwritten=False)
     store.node.start()
     keys = []
     while len(list(store.folder.glob("log/*.log"))) < 2:
@@ -213,7 +214,7 @@ def test_a_lost_log_keeps_splits_and_tokens(cluster):
 
 
 def test_a_damaged_identity_or_a_failure_mark_loses_nothing(cluster):
-    store = Store(cluster, 2)
+    store = Store(cluster, 2, overwritten=False)
     identity, mark = store.folder / "IDENTITY", store.folder / "FAILED"
     whole = identity.read_bytes()
     for damage in (empty, flip, os.remove, lambda _: mark.write_text("fdatasync: EIO\n"),
@@ -258,7 +259,7 @@ def test_a_directory_without_identity_is_adopted_only_by_its_node(cluster):
 
 
 def test_an_interrupted_recovery_never_starts_without_the_log(cluster):
-    store = Store(cluster, 1)
+    store = Store(cluster, 1, overwritten=False)
     calls = FailingCalls(store.node)
     for nth in range(1, 100):
         store.reset()
@@ -375,7 +376,7 @@ def test_a_start_with_emptied_metadata_does_not_found_a_new_store(cluster):
 
 
 def test_the_locks_of_a_lost_home_are_named_and_released(cluster):
-    store = Store(cluster, 2)
+    store = Store(cluster, 2, overwritten=False)
     # The lock must also outlast the copy of its own shard's readable keys.
     flip(newest(store.rows(0), "*.blob"))
     key = next(key for key, shard in store.shard_of.items()
@@ -431,7 +432,7 @@ def test_an_interrupted_recovery_can_be_repeated(cluster):
 
 
 def test_a_node_with_two_disks_gets_both_back(cluster):
-    store = Store(cluster, 4, "--data", cluster.path("node1b"))
+    store = Store(cluster, 4, "--data", cluster.path("node1b"), overwritten=False)
     second = Path(cluster.path("node1b"))
     rows = min((second / "rows").iterdir())
     shutil.rmtree(rows)
