@@ -21,6 +21,7 @@ ALLOWED = re.compile("|".join([
     # No destructor, but the compiler may initialize them in a function that registers one.
     r"decree::\(anonymous namespace\)::ProcessExitState\(\)::state",
     r"decree::detail::NamedMark<.*>::mark",
+    r"decree::detail::chosen_bug",
     r"boost::container::std_allocator_arg_holder<0>::dummy",
     r"boost::optional_ns::in_place_init(_if)?",
     # It only flushes the standard streams.
