@@ -89,7 +89,7 @@ TEST_F(RocksIngestTest, OtherWritesLiftTheLoadWithoutRewritingIt) {
   Ingest(SortedLoad(0, noise));
   EXPECT_FALSE(database->QueueLift());
   RowBatch newer = SortedLoad(0, noise);
-  newer.erase(newer.begin());
+  newer.erase(newer.begin() + kLoadedKeys / 2);  // all other keys are written again
   ASSERT_TRUE(database->Write(ChangesOf(newer)));
   ASSERT_TRUE(database->Flush());
   ASSERT_TRUE(database->QueueLift());

@@ -1,9 +1,11 @@
 #include "kv/engine/rocksdb/rocks_last_level.h"
 
 #include <rocksdb/metadata.h>
+#include <rocksdb/utilities/debug.h>
 
 #include <algorithm>
 #include <cstdint>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -20,6 +22,21 @@ std::vector<rocksdb::LevelMetaData> LevelsOf(rocksdb::DB& db) {
 
 bool CanLift(const std::vector<rocksdb::LevelMetaData>& levels) {
   return !levels.back().files.empty() && levels.at(levels.size() - 2).files.empty();
+}
+
+// One of the table's first keys that was not written again, or else its first. A compaction of any
+// other key takes the newer tables down through each empty level. A wrong choice only costs that.
+std::string UnchangedKeyOf(rocksdb::DB& db, const rocksdb::SstFileMetaData& table) {
+  constexpr std::size_t kMaxVersions = 256;
+  std::vector<rocksdb::KeyVersion> versions;  // of each key, the newest comes first
+  rocksdb::GetAllKeyVersions(&db, rocksdb::Slice(table.smallestkey),
+                             rocksdb::Slice(table.largestkey), kMaxVersions, &versions)
+      .PermitUncheckedError();
+  for (std::size_t i = 0; i < versions.size(); ++i) {
+    const bool newest = i == 0 || versions[i - 1].user_key != versions[i].user_key;
+    if (newest && versions[i].sequence <= table.largest_seqno) return versions[i].user_key;
+  }
+  return table.smallestkey;
 }
 
 }  // namespace
@@ -51,7 +68,8 @@ rocksdb::Status LiftLastLevel(rocksdb::DB& db, std::atomic<bool>& cancelled) {
   options.allow_write_stall = true;
   options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kSkip;
   options.canceled = &cancelled;
-  const rocksdb::Slice key(levels.back().files.front().smallestkey);
+  const std::string unchanged = UnchangedKeyOf(db, levels.back().files.front());
+  const rocksdb::Slice key(unchanged);
   return db.CompactRange(options, &key, &key);
 }
 

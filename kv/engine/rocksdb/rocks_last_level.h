@@ -22,8 +22,8 @@ bool IsLiftDue(rocksdb::DB& db);
 inline constexpr bool kFailedLiftKeepsTables =
     ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR >= 710 && ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR < 907;
 
-// Moves the last level's files, if it has any. Only if its first key was written again are the
-// tables around that key rewritten. Flushes wait meanwhile, and it waits for the running
+// Moves the last level's files, if it has any. Only if all its first keys were written again are
+// the tables around them rewritten. Flushes wait meanwhile, and it waits for the running
 // compactions. No ingestion may run.
 rocksdb::Status LiftLastLevel(rocksdb::DB& db, std::atomic<bool>& cancelled);
 
