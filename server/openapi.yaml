@@ -1241,7 +1241,7 @@ components:
     Batch:
       type: object
       required: [ops]
-      properties: {ops: {type: array, items: {$ref: '#/components/schemas/BatchOp'}}}
+      properties: {ops: {type: array, minItems: 0, maxItems: 1000000, items: {$ref: '#/components/schemas/BatchOp'}}}
     BatchOp:
       type: object
       description: >-

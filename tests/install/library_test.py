@@ -15,7 +15,7 @@ EXPORTED = {
      "Admin", "Execute", "Transact", "Add", "Touch", "Count", "DelPrefix", "TakeSnapshot")
 } | {
     "decree::Snapshot::" + name for name in
-    ("Release", "Get", "MultiGet", "Scan", "Rows", "Count", "ScanShard")
+    ("Snapshot", "Release", "Get", "MultiGet", "Scan", "Rows", "Count", "ScanShard")
 } | {
     "decree::Lock::" + name for name in
     ("Lock", "~Lock", "operator=", "TryAcquire", "Acquire", "held", "fencing_token", "Release")

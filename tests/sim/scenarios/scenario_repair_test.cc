@@ -234,6 +234,9 @@ TEST_F(RepairScenarioTest, ACopyThatTheLogHasOutrunIsTakenAgain) {
   };
   ExpectRepairedInTime(leader_);
   cluster_->network().on_send = nullptr;
+  world_.RunFor(2 * kSeconds);
+  // Had the first copy been installed, the replica would have stayed closed until the second.
+  EXPECT_LT(longest_pause_, 600 * kMillis);
   StopWritingAndExpectAllKeys();
 }
 
