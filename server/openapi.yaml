@@ -805,6 +805,7 @@ paths:
                 properties:
                   released: {type: integer}
                   unanswered: {$ref: '#/components/schemas/UnansweredNodes'}
+        '404': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/settings:
     parameters: [{$ref: '#/components/parameters/timeout'}]

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "kv/engine/rocksdb/rocks_files.h"
 #include "kv/engine/rocksdb/rocks_filter_pass.h"
 #include "kv/engine/rocksdb/rocks_snapshot.h"
 #include "kv/engine/rocksdb/rocks_view.h"
@@ -163,7 +164,7 @@ void RocksEngine::Checkpoint(SnapshotDone done) {
   const bool queued = pools_.jobs->Submit(
       database_->use(), [database = database_, shared_done, directory, removals = pools_.removals] {
         if (!database->use()->engine_alive()) return (*shared_done)(database->ClosedError());
-        if (Status flushed = database->Flush(/*for_checkpoint=*/true); !flushed)
+        if (const Status flushed = database->Flush(/*for_checkpoint=*/true); !flushed)
           return (*shared_done)(flushed.error());
         (*shared_done)(
             FreezeRocks(database->db(), directory, database->files(), removals, database->use()));
@@ -180,7 +181,7 @@ void RocksEngine::RunInBackground(std::function<void()> job) {
 }
 
 std::optional<double> RocksEngine::GarbageLimit() const {
-  RocksShared& shared = database_->shared();
+  const RocksShared& shared = database_->shared();
   const std::uint64_t spare = shared.spare_bytes();
   const std::uint64_t all = shared.counts().total_bytes();
   if (spare >= all / 2) return std::nullopt;

@@ -29,7 +29,7 @@ struct SnapshotLease {
   std::uint64_t ttl_ms = 0;
   bool for_backup = false;
   std::vector<NodeId> holders;
-  std::string id = {};  // travels in ReadSnapshotStep::ids; empty if release 0.6.0 took it
+  std::string id;  // travels in ReadSnapshotStep::ids; empty if release 0.6.0 took it
   DECREE_FIELDS(number, prefix, owner, ttl_ms, for_backup, holders)
 };
 
@@ -39,7 +39,7 @@ struct HeldSnapshot {
   std::uint64_t age_ms = 0;
   std::uint64_t memory_bytes = 0;  // also what it shares with other snapshots
   bool keeps_old_data = false;     // a shard has been written since
-  std::string owner_name = {};     // empty: this node knows no such token
+  std::string owner_name;          // empty: this node knows no such token
   DECREE_FIELDS(lease, lease.id, age_ms, memory_bytes, keeps_old_data, owner_name)
 };
 

@@ -28,7 +28,11 @@ TransferActions TransferController::OnOpened(const RpcResponse& response, Instan
   std::optional<Result<SnapshotInfo>> info = source_.OnOpened(response, now, actions_);
   if (!info) return TakeActions();
   if (info->has_error()) {
-    End(info->error());
+    // Callers take kNoSpace for their own disk's, and may give that disk up.
+    const Error& error = info->error();
+    End(error == Errc::kNoSpace
+            ? Error(Errc::kUnavailable, "the source has no space: " + error.detail())
+            : error);
     return TakeActions();
   }
   plan_ = std::make_unique<StagingPlan>(std::move(**info), staged_files());

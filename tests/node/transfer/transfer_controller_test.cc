@@ -315,6 +315,11 @@ TEST_F(TransferControllerTest, AnOpenThatTimesOutKeepsTheEarlierFiles) {
   EXPECT_EQ(controller_->staged_files().at(0).name, "c");
 }
 
+TEST_F(TransferControllerTest, AFullSourceIsUnavailable) {
+  opens_ = {Refusal(Errc::kNoSpace)};
+  ExpectTrace("source_full");
+}
+
 TEST_F(TransferControllerTest, FollowsNoSecondReferral) {
   opens_ = {Answer(Referral()), Answer(Referral())};
   ExpectTrace("second_referral");
