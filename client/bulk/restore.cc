@@ -288,7 +288,7 @@ Status RestoreRun::WriteShard(std::uint32_t shard,
   importer.ShareMemoryWith(writers);
   std::uint64_t visited = 0;
   std::uint64_t read = 0;
-  Status visit = backup_.ForEachFrom(shard, *source.start, [&](const BackupRecord& record) {
+  const Status visit = backup_.ForEachFrom(shard, *source.start, [&](const BackupRecord& record) {
     if (importer.failed() > 0) failed_ = true;
     if (failed_) return false;
     const std::uint64_t index = visited++;
