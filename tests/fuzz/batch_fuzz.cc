@@ -8,7 +8,9 @@ namespace {
 void Run(std::string_view input) {
   const auto file = cli::ParseBatchFile(std::string(input));
   if (file) {
-    DECREE_CHECK(!file->batch.empty() && file->batch.size() == file->words.size());
+    DECREE_CHECK(file->batch.size() == file->words.size());
+    // An empty list is a batch, but an empty file is not.
+    DECREE_CHECK(!file->batch.empty() || input.find('[') != std::string_view::npos);
   } else {
     DECREE_CHECK(!file.error().detail().empty());
   }
@@ -19,7 +21,7 @@ std::vector<std::string> Seeds() {
   const std::string check = R"({"op":"check","key":"b","if_version":"7"})";
   const std::string others = R"({"op":"get","key":"c"} {"op":"add","key":"d","delta":-5})"
                              R"({"op":"touch","key":"e","ttl":"never"})";
-  return {others, put + "\r\n" + check, "[" + put + "]",
+  return {"[]", others, put + "\r\n" + check, "[" + put + "]",
           "\uFEFF{\"ops\":[" + put + ",\n" + check + "]}"};
 }
 
