@@ -154,7 +154,7 @@ TEST(GarbageEstimateTest, IsExactWithoutBlobsAndABoundWithThem) {
   EXPECT_EQ(plain.suspected, plain.at_least);
   EXPECT_EQ(plain.at_most, plain.at_least);
 
-  live.data_bytes = 10 * 50'000;  // each value is compressed to 10,000 bytes
+  live.data_bytes = 500'000;  // each value is compressed to 10,000 bytes
   EXPECT_EQ(EstimateGarbage({10, 100'000, 10'000, 10, 100'000}, live).suspected, 0U);
   const GarbageEstimate blobs = EstimateGarbage({13, 130'000, 10'000, 13, 130'000}, live);
   EXPECT_EQ(blobs.at_least, 3 * kRowOverheadBytes);

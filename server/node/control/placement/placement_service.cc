@@ -104,10 +104,10 @@ void PlacementService::HandleSnapshots(NodeId from, const AdminRequest& request,
     if (node_->stopping) return done(Refusal(Errc::kUnavailable));
     desk_.CallNode(to, std::move(sent), done);
   };
-  AnswerAboutSnapshots(request, target, *map, node_->format_level, call,
-                       [self = node_->node(), reply = std::move(reply)](AdminResponse response) {
-                         reply(Success(Encode(response), self));
-                       });
+  auto answer = [self = node_->node(), reply = std::move(reply)](const AdminResponse& response) {
+    reply(Success(Encode(response), self));
+  };
+  AnswerAboutSnapshots(request, target, *map, node_->format_level, call, std::move(answer));
 }
 
 // `unsure`: it may have been carried out.
