@@ -24,7 +24,8 @@ add_library(decree::node ALIAS decree_node)
 # decree_shared_node(NAME EXPORTS): the node as a shared library with this version script.
 function(decree_shared_node name exports)
   add_library(${name} SHARED)
-  foreach(part node bulk backup net node_core rebalance rocks store consensus client trust api base)
+  foreach(part node bulk objects backup net node_core rebalance rocks store consensus client trust
+      api base)
     target_sources(${name} PRIVATE $<TARGET_OBJECTS:decree_${part}>)
   endforeach()
   set_target_properties(${name} PROPERTIES LINKER_LANGUAGE CXX LINK_DEPENDS ${exports})

@@ -10,7 +10,7 @@ include(CMakePackageConfigHelpers)
 set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/decree)
 set(client_targets decree_flags decree_base decree_api decree_trust decree_client)
 set(node_targets decree_consensus decree_store decree_rocks decree_rebalance decree_node_core
-  decree_net decree_backup decree_bulk decree_node)
+  decree_net decree_backup decree_objects decree_bulk decree_node)
 set_target_properties(decree_client PROPERTIES EXPORT_NAME client)
 set_target_properties(decree_client_shared PROPERTIES EXPORT_NAME client_shared)
 set(parts client)

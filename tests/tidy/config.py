@@ -19,6 +19,7 @@ LAYERS = [
     ("node_public", ["server/include/decree/*"]),
     ("client_public", ["client/include/decree/*"]),
     ("cli", ["client/cli/*", "bench/cluster/*", "bench/demo/*"]),
+    ("objects", ["client/objects/*"]),
     ("bulk", ["client/bulk/*"]),
     ("examples", ["client/examples/*"]),
     ("client", ["client/*"]),
@@ -46,14 +47,15 @@ EDGES = {
     "rebalance": {"public", "base", "api", "consensus"},
     "rebalance_main": {"public", "base", "api", "consensus", "rebalance"},
     "node": _NODE,
-    "net": _NODE | {"json", "trust", "dial"},
+    "net": _NODE | {"json", "trust", "dial", "objects"},
     "client_public": {"public"},
     "client": {"public", "base", "api", "trust", "dial", "client_public"},
     "node_public": {"public", "client_public"},
-    "bulk": {"public", "base", "api", "client", "client_public", "node_public"},
-    "main": _NODE | {"rocks", "net", "bulk", "client", "client_public", "node_public"},
+    "objects": {"public", "base", "trust", "dial", "store"},
+    "bulk": {"public", "base", "api", "trust", "objects", "client", "client_public", "node_public"},
+    "main": _NODE | {"rocks", "net", "objects", "bulk", "client", "client_public", "node_public"},
     "cli": {"public", "base", "api", "json", "trust", "client", "client_public", "node_public",
-            "bulk"},
+            "objects", "bulk"},
     "examples": {"public", "client_public", "node_public"},
     "bench": {"*"},
     "rocks_test": {"*"},
@@ -76,7 +78,7 @@ NODE_FORBIDDEN_NAMES = [
 
 # The layers that may read clocks, start threads, take locks and draw real randomness.
 EDGE_LAYERS = {"net", "client", "client_public", "cli", "examples", "rocks", "main", "bench",
-               "rocks_test", "tests", "dial", "bulk"}
+               "rocks_test", "tests", "dial", "objects", "bulk"}
 # The log writers, their files, the threads of the engine, and the rows that
 # threads of an embedding program read belong to the edge.
 EDGE_FILES = ["kv/base/host_process*", "kv/base/newest_value*", "kv/base/process_exit*",
@@ -91,7 +93,8 @@ EDGE_FILES = ["kv/base/host_process*", "kv/base/newest_value*", "kv/base/process
 SYSTEM_INCLUDES = [
     (r"rocksdb/.*", {"rocks", "bench", "rocks_test"}),
     (r"boost/(asio|beast).*",
-     {"trust", "dial", "net", "client", "client_public", "cli", "examples", "tests", "bench"}),
+     {"trust", "dial", "net", "objects", "client", "client_public", "cli", "examples", "tests",
+      "bench"}),
     (r"openssl/.*", {"trust", "tests"}),
     (r"boost/url.*", {"base"}),
     (r"boost/json.*",
