@@ -344,6 +344,7 @@ paths:
       operationId: getReady
       security: []
       summary: Check readiness
+      description: Every form fails while the node waits for `--restore-if-new`. The data routes then return 503 too
       parameters:
         - name: strict
           in: query
@@ -1336,9 +1337,21 @@ components:
         time: {type: integer, description: 'The time on which a majority of the nodes agrees, in Unix milliseconds'}
         format_level: {type: integer, description: 'Absent while the placement leader runs release 0.1.0, which means level 1'}
         upgrade_due: {type: boolean, description: 'Every node supports a higher format level, so the upgrade can be finalized'}
+        backup:
+          type: [object, 'null']
+          description: Scheduled backups. Null if the placement leader has no `--backup-to`. Absent before release 0.7.0
+          required: [location, time, error]
+          properties:
+            location: {type: string, description: The URL without its parameters}
+            time: {type: [integer, 'null'], description: "Time of this cluster's newest backup in Unix milliseconds; null if none is known"}
+            error: {type: [string, 'null'], description: Why the last attempt failed; null after a success}
+        nodes_awaiting_restore:
+          type: array
+          description: Live nodes that serve no data yet because of `--restore-if-new`. Below format level 7, at most the placement leader. Absent before release 0.7.0
+          items: {$ref: '#/components/schemas/Id'}
         alarms:
           type: array
-          description: Stalled moves, digest mismatches, wrong clocks, full, slow or restored disks, shards or snapshots near a limit, certificates that expire within two weeks, and zones or nodes with `all_shards` that have too many voters. A mismatch that a move found is cleared when a later move of the shard succeeds, any other by a later comparison. An alarm that concerns no move has move 0
+          description: Stalled moves, digest mismatches, stale backups, failed pruning, wrong clocks, full, slow or restored disks, shards or snapshots near a limit, certificates that expire within two weeks, and zones or nodes with `all_shards` that have too many voters. A mismatch that a move found is cleared when a later move of the shard succeeds, any other by a later comparison. An alarm that concerns no move has move 0
           items:
             type: object
             required: [shard, move, reason]
@@ -1349,7 +1362,8 @@ components:
               kind:
                 type: string
                 description: Absent for an alarm about a move or differing replicas
-                x-extensible-enum: [all_shards_majority, all_shards_unmet, certificate_expiry, clock_skew, disk_full, disk_slow,
+                x-extensible-enum: [all_shards_majority, all_shards_unmet, backup_prune_failed, backup_stale,
+                                    certificate_expiry, clock_skew, disk_full, disk_slow,
                                     link_down, link_slow, node_slow, node_unreachable, node_unsteady, replica_damaged,
                                     replica_stuck, shard_limit, snapshot_limit, zone_majority]
               limit: {type: string, description: 'For `shard_limit` and `snapshot_limit`, the name of the limit'}

@@ -445,6 +445,12 @@
       "the read snapshot of a tag does not wait for a prepared write")                            \
   BUG(SNAPSHOT_LOSES_SPLIT_ROWS, "test", "server/node/read_snapshot/view_pinner.cc",              \
       "a split's compaction removes rows that a read snapshot needs (X28)")                       \
+  BUG(RESTORE_WAIT_FORGOTTEN, "test", "server/node/control/state/backup_monitor.cc",              \
+      "a node that restarts waits for restore_if_new again")                                      \
+  BUG(NEW_LEADER_RAISES_BACKUP_ALARM, "test", "server/node/control/state/backup_monitor.cc",      \
+      "a new placement leader calls the backups stale before it has listed them")                 \
+  BUG(BACKUP_FLAG_DROPPED, "test", "server/node/placement/report_changes.cc",                     \
+      "the placement leader does not learn that other nodes schedule backups")                    \
   BUG(SALVAGE_WITHOUT_CONSENT, "test", "server/node/control/recovery/salvage.cc",                 \
       "a dry run gives up the damaged shards of a single node")                                   \
   BUG(SECOND_MOVE_TAKEN, "placement", "rebalance/placement/placement_moves.cc",                   \

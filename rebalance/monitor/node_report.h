@@ -166,22 +166,31 @@ struct NodeWarning {
   DECREE_FIELDS(kind, limit, reason)
 };
 
+// From format level 7.
+struct BackupReport {
+  bool scheduled = false;  // the node has a location, and makes backups if it leads
+  bool awaits_restore = false;
+  bool operator==(const BackupReport&) const = default;
+  DECREE_FIELDS(scheduled, awaits_restore)
+};
+
 struct NodeReport {
   NodeRecord node;
   std::vector<DiskReport> disks;
   std::vector<ReplicaReport> replicas;
-  std::uint64_t map_version = 0;   // what this node has
-  double move_share = 1;           // only releases before 0.3.0 change or read it
-  std::string admin_http;          // host:port of its administration, if that has its own
-  TokensVersion tokens;            // what this node has
-  bool guarded = false;            // its doors ask who comes
-  NodeLatencies latencies;         // travel in Level3Report
-  NodeSplitReport split = {};      // likewise
-  std::vector<LimitUsage> limits;  // for each of kShardLimits; travel in Level4Report
-  NodeVitals vitals = {};          // travels in Level5Report
-  HealthReport health = {};        // travels in Level6Report
-  NodeProfile profile = {};        // likewise
-  TrailingVector<NodeWarning> warnings = {};  // travel in ProfileReport
+  std::uint64_t map_version = 0;           // what this node has
+  double move_share = 1;                   // only releases before 0.3.0 change or read it
+  std::string admin_http;                  // host:port of its administration, if that has its own
+  TokensVersion tokens;                    // what this node has
+  bool guarded = false;                    // its doors ask who comes
+  NodeLatencies latencies;                 // travel in Level3Report
+  NodeSplitReport split = {};              // likewise
+  std::vector<LimitUsage> limits;          // for each of kShardLimits; travel in Level4Report
+  NodeVitals vitals = {};                  // travels in Level5Report
+  HealthReport health = {};                // travels in Level6Report
+  NodeProfile profile = {};                // likewise
+  std::vector<NodeWarning> warnings = {};  // travel in Level7Report
+  BackupReport backup = {};                // likewise
   DECREE_FIELDS(node, disks, replicas, map_version, move_share, admin_http, tokens, guarded)
 };
 

@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <system_error>
 
+#include "client/objects/location.h"
 #include "server/net/auth/guard.h"
 
 namespace decree {
@@ -24,6 +25,14 @@ Status CheckNamedFiles(const net::ServerOptions& options, std::vector<std::strin
                        "; the node will not start without it");
     return std::string();
   };
+  if (const auto location = objects::Location::Parse(options.backup.to)) {
+    const std::string& key = location->key_file();
+    if (!key.empty() && ::access(key.c_str(), R_OK) != 0) {
+      const std::string cause = std::generic_category().message(errno);
+      warnings.push_back("cannot read the key_file of backup-to: " + cause +
+                         "; backups will fail without it");
+    }
+  }
   const TlsFiles tls{if_readable("tls-cert", options.tls.cert),
                      if_readable("tls-key", options.tls.key),
                      if_readable("tls-ca", options.tls.ca)};

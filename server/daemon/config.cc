@@ -3,9 +3,11 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <charconv>
+#include <cmath>
 #include <utility>
 
 #include "kv/base/c_locale.h"
+#include "kv/base/duration_text.h"
 #include "server/daemon/check_files.h"
 #include "server/daemon/config_file.h"
 #include "server/daemon/daemon_log.h"
@@ -205,6 +207,15 @@ Status SetMillis(const Settings& settings, const char* name, Duration* duration)
   return status;
 }
 
+// The limits are those of net::CheckOptions.
+Status SetDuration(const Settings& settings, const char* name, milliseconds* duration) {
+  constexpr double kLargestMs = 1e18;  // fits the type
+  const std::optional<double> ms = ParseMilliseconds(Text(settings, name));
+  if (!ms) return Wrong(settings, name, "a duration such as 30s, 5m, 1h30m or 7d");
+  *duration = milliseconds(std::llround(std::min(*ms, kLargestMs)));
+  return {};
+}
+
 Status SetSwitch(const Settings& settings, const char* name, bool* flag) {
   const std::string& text = Text(settings, name);
   *flag = text == "true" || text == "1";
@@ -286,6 +297,7 @@ Result<DaemonConfig> ToConfig(const Settings& settings) {
   server.zone = Text(settings, "zone");
   server.auth_file = Text(settings, "auth-file");
   server.tls = {Text(settings, "tls-cert"), Text(settings, "tls-key"), Text(settings, "tls-ca")};
+  server.backup.to = Text(settings, "backup-to");
   server.settings = PrintSettings(settings);
   config.ports_file = Text(settings, "ports-file");
   std::uint32_t workers = 0;
@@ -305,6 +317,10 @@ Result<DaemonConfig> ToConfig(const Settings& settings) {
         SetNumber(settings, "replicas", &server.replicas),
         SetNumber(settings, "bootstrap-expect", &server.bootstrap_expect),
         SetNumber(settings, "format-level", &server.format_level),
+        SetDuration(settings, "backup-every", &server.backup.every),
+        SetDuration(settings, "backup-keep-all", &server.backup.keep_all),
+        SetDuration(settings, "backup-keep", &server.backup.keep),
+        SetSwitch(settings, "restore-if-new", &server.backup.restore_if_new),
         SetMemory(settings, &server.memory_bytes), SetLog(settings, &config)}) {
     if (!status) return status.error();
   }

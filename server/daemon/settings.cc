@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <sstream>
 
+#include "client/objects/location.h"
 #include "kv/base/format_level.h"
 
 namespace decree {
@@ -45,6 +46,9 @@ std::string ShownList(const std::vector<std::string>& items) {
 std::string Shown(const Setting& setting, const std::vector<std::string>& values) {
   if (setting.kind == SettingKind::kList) return ShownList(values);
   const std::string& text = values.front();
+  // A valid location has no place for a secret, but an invalid one may hold it anywhere.
+  const bool is_url = std::string_view(setting.placeholder) == "URL" && !text.empty();
+  if (is_url && !objects::Location::Parse(text)) return "\"(invalid, so not shown)\"";
   if (setting.kind == SettingKind::kText) return Quoted(text);
   if (setting.kind == SettingKind::kSwitch) {
     if (text == "0" || text == "1") return text == "1" ? "true" : "false";
@@ -129,6 +133,14 @@ constexpr Setting kSettings[] = {
      "Form a new cluster from N nodes that start together. Above 1, requires --join."},
     {"format-level", kNumber, "7", "N", "Cluster",
      "Format level of a new cluster. Release 0.N.0 can join up to level N."},
+    {"backup-to", kText, "", "URL", "Backups",
+     "Make backups to s3://BUCKET/PATH or file:///PATH. Use the same settings on all nodes."},
+    {"backup-every", kText, "5m", "DURATION", "Backups", "Interval between backups."},
+    {"backup-keep-all", kText, "1d", "DURATION", "Backups",
+     "Keep every backup for this long. At least 1d."},
+    {"backup-keep", kText, "30d", "DURATION", "Backups", "Keep one backup per day for this long."},
+    {"restore-if-new", kSwitch, "false", "", "Backups",
+     "If --backup-to holds only backups of other clusters, restore the newest before serving."},
     {"ports-file", kText, "", "FILE", "Network",
      "Write the ports and node ID to this JSON file once the node is listening and registered."},
     {"log-level", kText, "info", "LEVEL", "Logging", "Log level: debug, info, warn or error."},

@@ -13,10 +13,11 @@ namespace {
 
 // What other servers call a setting.
 constexpr std::pair<std::string_view, std::string_view> kSettingSynonyms[] = {
-    {"port", "listen"},    {"port", "http"},  {"host", "listen"},    {"host", "http"},
-    {"bind", "listen"},    {"bind", "http"},  {"address", "listen"}, {"address", "http"},
-    {"http-port", "http"}, {"dir", "data"},   {"data-dir", "data"},  {"datadir", "data"},
-    {"path", "data"},      {"peers", "join"}, {"seeds", "join"},     {"threads", "workers"}};
+    {"port", "listen"},     {"port", "http"},  {"host", "listen"},    {"host", "http"},
+    {"bind", "listen"},     {"bind", "http"},  {"address", "listen"}, {"address", "http"},
+    {"http-port", "http"},  {"dir", "data"},   {"data-dir", "data"},  {"datadir", "data"},
+    {"path", "data"},       {"peers", "join"}, {"seeds", "join"},     {"threads", "workers"},
+    {"backup", "backup-to"}};
 
 std::vector<std::string> SettingNames() {
   std::vector<std::string> names;
@@ -58,7 +59,9 @@ std::string HintForKey(const std::string& key) {
 
 std::string UnexpectedWord(const std::string& word, const std::vector<std::string>& flags) {
   if (!word.starts_with('-')) {
-    return "unexpected argument '" + word + "'; every value follows a flag, as in --data DIR";
+    const std::size_t scheme = word.find("://");  // the rest of a URL may hold a secret
+    const std::string shown = scheme == word.npos ? word : word.substr(0, scheme) + "://...";
+    return "unexpected argument '" + shown + "'; every value follows a flag, as in --data DIR";
   }
   const std::string flag = word.substr(0, word.find('='));
   const std::string name = flag.substr(std::min(flag.find_first_not_of('-'), flag.size()));

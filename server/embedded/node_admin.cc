@@ -66,6 +66,14 @@ ShardInfo ToShardInfo(const json::value& shard) {
   return info;
 }
 
+std::optional<ScheduledBackupInfo> ToScheduledBackupInfo(const json::value* backup) {
+  if (backup == nullptr || !backup->is_object()) return std::nullopt;
+  ScheduledBackupInfo info{TextField(*backup, "location"), {}, TextField(*backup, "error")};
+  if (const auto time_ms = NumberField<std::int64_t>(*backup, "time"))
+    info.time.emplace(std::chrono::milliseconds(time_ms));
+  return info;
+}
+
 bool MayPass(const Error& error) {
   return error == Errc::kUnavailable || error == Errc::kBusy || error == Errc::kDeadlineExceeded;
 }
@@ -119,6 +127,11 @@ Result<ClusterStatus> ReadClusterStatus(const Client& client) {
   }
   for (const json::value& shard : ArrayField(*shards, "shards"))
     status.shards.push_back(ToShardInfo(shard));
+  status.backup = ToScheduledBackupInfo(FieldOf(*cluster, "backup"));
+  for (const json::value& node : ArrayField(*cluster, "nodes_awaiting_restore")) {
+    boost::system::error_code ignored;
+    status.nodes_awaiting_restore.push_back(node.to_number<std::uint32_t>(ignored));
+  }
   return status;
 }
 

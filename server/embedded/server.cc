@@ -14,6 +14,7 @@
 #include "kv/fs/file_limit.h"
 #include "server/net/acceptor.h"
 #include "server/net/auth/guard.h"
+#include "server/net/backup_config.h"
 #include "server/net/cpu_limit.h"
 #include "server/net/http/handlers/http_snapshot.h"
 #include "server/net/http/handlers/metrics_page.h"
@@ -196,7 +197,8 @@ Status CheckOptions(const ServerOptions& options) {
     return BadOption("replicas: " + std::to_string(options.replicas) +
                      " is outside the range 1 to 5");
   }
-  return {};
+  const auto backup = ToBackupConfig(options.backup, options.format_level);
+  return backup ? Status() : backup.error();
 }
 
 struct Server::Impl {
@@ -392,6 +394,9 @@ Status Server::Impl::MakeCore() {
   config.log = options.log;
   config.compare_every = std::chrono::seconds(options.compare_every_s);
   config.slow_request = options.slow_request;
+  auto backup = ToBackupConfig(options.backup, options.format_level);
+  if (!backup) return backup.error();
+  config.backup = *std::move(backup);
   config.tell_of_itself = [this](const std::function<void(std::string)>& done) {
     TellOfItself(done);
   };
@@ -449,8 +454,9 @@ void Server::Impl::TellOfItself(const std::function<void(std::string)>& done) {
       const char* const level = line.level == LogLevel::kError ? "error" : "warn";
       log.push_back(json::object{{"time", line.time_ms}, {"level", level}, {"line", line.text}});
     }
+    const bool ready = core->ready() && !core->AwaitsRestore();
     const json::object told{{"id", core->id().value}, {"version", DECREE_VERSION},
-                            {"ready", core->ready()}, {"settings", options.settings},
+                            {"ready", ready}, {"settings", options.settings},
                             {"log", std::move(log)},  {"metrics", page}};
     done(ToUtf8(json::serialize(told)));
   });

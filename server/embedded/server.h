@@ -14,6 +14,7 @@
 #include "kv/auth/tls_context.h"
 #include "kv/base/executor.h"
 #include "kv/base/log_sink.h"
+#include "server/embedded/backup_settings.h"
 #include "server/node/node_core.h"
 
 namespace decree::net {
@@ -52,6 +53,7 @@ struct ServerOptions {
   std::string settings;        // these, as text for people who look into a fault; may stay empty
   std::uint32_t compare_every_s = 86'400;  // NodeConfig::compare_every
   Duration slow_request = 1s;  // what takes longer is logged, with its steps; zero: nothing is
+  BackupSettings backup;  // the Server only reports on them; a BackupScheduler makes them
   // Once, from some thread, when the node had to give up (a CHECK failed, the last disk is gone).
   // Nothing is sent or persisted any more; Stop and the destructor may be called from elsewhere.
   std::function<void(const std::string&)> on_fatal;

@@ -23,6 +23,7 @@ NodeCore::NodeCore(NodeConfig config, std::vector<Executor*> workers, Transport&
   impl_->head_budget = std::make_shared<store::HeadBudget>(impl_->config.memory.head_cache_bytes);
   impl_->read_snapshots.SetMemoryLimit(impl_->config.memory.pinned_bytes);
   impl_->transport = &transport;
+  impl_->awaits_restore = impl_->config.backup.restore_if_new;
   for (store::Disk* disk : disks) {
     impl_->move_gates[disk];
     impl_->disk_health[disk];
@@ -162,6 +163,22 @@ void NodeCore::Admin(AdminRequest request, Duration timeout,
                                      response.detail);
               impl->control_executor().Post([done, final = std::move(final)] { done(final); });
             });
+}
+
+bool NodeCore::LeadsPlacement() const { return impl_->leads_placement && ready(); }
+
+void NodeCore::SetBackupState(BackupState state) {
+  impl_->control_executor().Post([impl = impl_.get(), state = std::move(state)] {
+    impl->control->backups().SetState(state);
+  });
+}
+
+bool NodeCore::AwaitsRestore() const { return impl_->awaits_restore; }
+
+void NodeCore::EndRestoreWait(std::function<void(Status)> done) {
+  impl_->control_executor().Post([impl = impl_.get(), done = std::move(done)] {
+    impl->control->backups().EndRestoreWait(done);
+  });
 }
 
 NodeId NodeCore::id() const { return impl_->node(); }

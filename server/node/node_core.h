@@ -19,6 +19,7 @@
 #include "kv/base/executor.h"
 #include "kv/engine/disk.h"
 #include "kv/routing/router.h"
+#include "server/node/common/backup_state.h"
 #include "server/node/common/node_config.h"
 #include "server/node/common/node_door.h"
 #include "server/node/common/node_figures.h"
@@ -74,10 +75,20 @@ class NodeCore final : public NodeDoor {
   // Any thread; the answer runs on worker 0.
   void Figures(std::function<void(const NodeFigures&)> done) override;
 
+  // ---- for the scheduler of backups; any thread, and none of them blocks ----
+  bool LeadsPlacement() const;  // and is ready()
+  void SetBackupState(BackupState state);
+  // restore_if_new is set, and meta/ does not remember that the wait has ended. The node's own
+  // routers, Call and its peers are served meanwhile. True until Start has read meta/.
+  bool AwaitsRestore() const override;
+  // Saves the end of the wait, and then admits clients. After an error the node still waits.
+  // `done` runs on worker 0, so never once the workers have stopped.
+  void EndRestoreWait(std::function<void(Status)> done);
+
   NodeId id() const override;  // 0 before it is known
   ClusterId cluster() const override;
   FormatLevel format_level() const override;
-  bool ready() const override;  // serving and not stopping: /readyz. Any thread.
+  bool ready() const override;  // serving and not stopping, even if AwaitsRestore. Any thread.
   // Any thread; the answer runs on worker 0.
   void CheckStrictReadiness(ReadinessScope scope,
                             const std::function<void(const Status&)>& done) override;

@@ -72,8 +72,16 @@ groups:
         expr: max by (job) (decree_alarms) > 0
         labels: {severity: critical}
         annotations:
-          summary: A move has stalled, copies again or slows writers, replicas are stale or have diverged, a clock is wrong, or a disk is full or slow
+          summary: A move has stalled, copies again or slows writers, replicas are stale or have diverged, a clock is wrong, a disk is full or slow, or backups fail
           action: 'Run `decree status` for details.'
+      # A node that knows of no backup exports 0, and a former leader an older time.
+      - alert: DecreeBackupStale
+        expr: time() - max by (job) (decree_backup_last_success_timestamp_seconds) > 3 * max by (job) (decree_backup_interval_seconds)
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: No backup has succeeded for more than three intervals
+          action: 'Run `decree status` for the cause, and check that every node has the same --backup-to.'
       - alert: DecreeMovesRolledBack
         expr: sum by (job) (increase(decree_moves_total{outcome="rolled_back"}[1h])) > 3
         labels: {severity: warning}

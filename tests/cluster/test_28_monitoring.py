@@ -55,6 +55,8 @@ def _told(node):
 
 
 def test_metrics_keep_to_the_conventions(cluster):
+    location = "file://" + cluster.path("backups")  # only then are there metrics of backups
+    cluster.outfit = lambda node: node.environment.update(DECREE_BACKUP_TO=location)
     with_tls(cluster, 3)
     cluster.wait_healthy()
     nodes = cluster.nodes

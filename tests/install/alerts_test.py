@@ -32,6 +32,14 @@ SERIES = {
     'decree_read_snapshot_limit_usage_ratio{job="b",instance="b1",limit="count"}': "0.7x19 1 0x9",
     'decree_shards_all_shards_majority{job="a",instance="a1"}': "8x30",
     'decree_shards_all_shards_majority{job="b",instance="b1"}': "0x17 8x2 0x9",
+    # The backups of a have stopped, and c never had one. In b, the leader changes at minute 15.
+    'decree_backup_last_success_timestamp_seconds{job="a",instance="a1"}': "60x30",
+    'decree_backup_last_success_timestamp_seconds{job="b",instance="b1"}': "0+60x2 120x27",
+    'decree_backup_last_success_timestamp_seconds{job="b",instance="b2"}': "0x2 180+60x11 0x15",
+    'decree_backup_last_success_timestamp_seconds{job="b",instance="b3"}': "0x17 1080+60x12",
+    'decree_backup_last_success_timestamp_seconds{job="b",instance="b4"}': "0x30",
+    'decree_backup_last_success_timestamp_seconds{job="c",instance="c1"}': "0x30",
+    **{f'decree_backup_interval_seconds{{job="{job}"}}': "60x30" for job in "abc"},
     'up{job="a",instance="a2"}': "1 0x29",
     'up{job="other",instance="o2"}': "0x30",
     'process_open_fds{job="b",instance="b1"}': "99x30",
@@ -41,7 +49,8 @@ SERIES = {
 }
 FIRING = [("DecreeNodeDown", "a"), ("DecreeScrapeFails", "a"), ("DecreeFilesRunOut", "b"),
           ("DecreeNoPlacementLeader", "c"), ("DecreeClockSkew", "a"), ("DecreeClockSkew", "c"),
-          ("DecreeSnapshotLimit", "a"), ("DecreeAllShardsMajority", "a")]
+          ("DecreeSnapshotLimit", "a"), ("DecreeAllShardsMajority", "a"),
+          ("DecreeBackupStale", "a"), ("DecreeBackupStale", "c")]
 
 
 def main():

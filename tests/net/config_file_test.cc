@@ -54,6 +54,57 @@ TEST_F(ConfigFileTest, CheckConfigValidatesWithoutRunning) {
   EXPECT_EQ(LoadFile("data = 'd'\nshards = 7", {"--print-config"}).exit_code, 0);
 }
 
+TEST_F(ConfigFileTest, ReadsTheSettingsOfBackups) {
+  const BackupSettings defaults = LoadFile("data = 'd'").config.server.backup;
+  EXPECT_EQ(defaults.every, BackupSettings().every);
+  EXPECT_EQ(defaults.keep_all, BackupSettings().keep_all);
+  EXPECT_EQ(defaults.keep, BackupSettings().keep);
+  const ConfigOutcome outcome =
+      LoadFile("data = 'd'\nbackup-to = 'file:///b'\nbackup_keep_all = '2d'\nrestore-if-new = true",
+               {"--backup-every", "200ms", "--backup-keep", "1h"});
+  ASSERT_TRUE(outcome.run) << outcome.text;
+  const BackupSettings& backup = outcome.config.server.backup;
+  EXPECT_EQ(backup.to, "file:///b");
+  EXPECT_EQ(backup.every, 200ms);
+  EXPECT_EQ(backup.keep_all, 48h);
+  EXPECT_EQ(backup.keep, 1h);
+  EXPECT_TRUE(backup.restore_if_new);
+}
+
+TEST_F(ConfigFileTest, RefusesWrongSettingsOfBackups) {
+  for (const auto& [line, reason] : std::vector<std::pair<std::string, std::string>>{
+           {"backup-to = '/b'", "backup-to: invalid backup location"},
+           {"backup-every = '0s'", "backup-every must be from 1ms"},
+           {"backup-every = '5'", "is not a duration"},
+           {"backup-keep-all = '23h'", "backup-keep-all must be from 1d"},
+           {"backup-keep = '-1d'", "is not a duration"},
+           {"backup-keep = '99999999999999999999999d'", "to 36500d"},
+           {"restore-if-new = true", "restore-if-new requires backup-to"},
+           {"backup-to = 'file:///b'\nformat-level = 5", "needs format level 6"}}) {
+    const ConfigOutcome outcome = LoadFile("data = 'd'\n" + line);
+    EXPECT_EQ(outcome.exit_code, 2) << line;
+    EXPECT_THAT(outcome.text, testing::HasSubstr(reason));
+  }
+}
+
+TEST_F(ConfigFileTest, NeverShowsASecretInABackupLocation) {
+  for (const std::string url :
+       {"s3://id:Hidden@bucket/p", "s3://id:a/Hidden@bucket", "s3://bucket?secret_key=Hidden",
+        "s3://bucket?endpoint=http://id:Hidden@127.0.0.1:1", "ftp://id:Hidden@127.0.0.1/p"}) {
+    for (const std::vector<std::string>& arguments :
+         {std::vector<std::string>{"--backup-to", url},
+          {"--backup-to", url, "--print-config"},
+          {"--backup-to", url, "--print-config", "--check-config"},
+          {"--restore-if-new", url}}) {
+      const ConfigOutcome outcome = LoadFile("data = 'd'", arguments);
+      EXPECT_FALSE(outcome.run) << url;
+      EXPECT_THAT(outcome.text, testing::Not(testing::HasSubstr("Hidden")));
+    }
+  }
+  EXPECT_THAT(LoadFile("backup-to = 'file:///b?key_file=/k'", {"--print-config"}).text,
+              testing::HasSubstr("backup-to = \"file:///b?key_file=/k\""));
+}
+
 TEST_F(ConfigFileTest, RefusesDeepKeysButNotDotsInStringsAndComments) {
   std::string deep;
   for (int i = 0; i < 50'000; ++i) deep += "a.";

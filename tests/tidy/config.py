@@ -15,7 +15,7 @@ LAYERS = [
     ("rebalance_main", ["rebalance/*_main.cc", "rebalance/tools/plan_script.*"]),
     ("rebalance", ["rebalance/*"]),
     ("node", ["server/node/*"]),
-    ("net", ["server/net/*", "server/embedded/server.*"]),
+    ("net", ["server/net/*", "server/embedded/server.*", "server/embedded/backup_settings.h"]),
     ("node_public", ["server/include/decree/*"]),
     ("client_public", ["client/include/decree/*"]),
     ("cli", ["client/cli/*", "bench/cluster/*", "bench/demo/*"]),

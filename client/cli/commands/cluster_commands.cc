@@ -1,4 +1,5 @@
 // status, node list|check-stop|drain|undrain|remove
+#include <cmath>
 #include <iostream>
 
 #include "client/cli/commands/await_moves.h"
@@ -49,6 +50,31 @@ std::vector<std::string> ReplicationWarnings(const json::value& cluster) {
   return warnings;
 }
 
+std::string FormatAge(double seconds) {
+  constexpr double kHour = 3600;
+  if (seconds < 2 * kHour) return FormatSeconds(std::max(seconds, 0.0));
+  return seconds < 48 * kHour ? FormatCount(std::floor(seconds / kHour)) + " hours"
+                              : FormatCount(std::floor(seconds / 24 / kHour)) + " days";
+}
+
+// The age is by the cluster's clock, as this machine's may differ.
+void AddBackupRows(const json::value& cluster, Table& table) {
+  if (const json::value& backup = At(cluster, "backup"); backup.is_object()) {
+    const double time_ms = Number(backup, "time");
+    const std::string age =
+        time_ms > 0 ? FormatAge((Number(cluster, "time") - time_ms) / 1000) + " ago" : "none known";
+    table.rows.push_back({"last backup", age + ", in " + Field(backup, "location")});
+    if (At(backup, "error").is_string())
+      table.rows.push_back({"backup error", Field(backup, "error")});
+  }
+  std::string nodes;
+  for (const json::value& node : List(cluster, "nodes_awaiting_restore")) {
+    nodes += (nodes.empty() ? "node " : ", node ") + JsonText(node);
+  }
+  if (nodes.empty()) return;
+  table.rows.push_back({"WARNING", "waiting for --restore-if-new, and serving no data: " + nodes});
+}
+
 int ShowStatus(Context& context) {
   int exit = kExitOk;
   const auto cluster = Ask(context, "/v1/admin/cluster", &exit);
@@ -96,6 +122,7 @@ int ShowStatus(Context& context) {
   for (const json::value& split : List(*cluster, "splits_pending")) {
     add("split", Field(split, "reason"));
   }
+  AddBackupRows(*cluster, table);
   for (const std::string& warning : ReplicationWarnings(*cluster)) add("WARNING", warning);
   for (const json::value& repair : List(*cluster, "repairs_pending")) {
     add("WARNING", Field(repair, "reason"));

@@ -1,6 +1,7 @@
 // The state of a cluster, from Node::GetStatus. The fields are those of the admin API.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -36,16 +37,26 @@ struct ShardInfo {
   std::uint64_t bytes = 0;              // of one replica
 };
 
+// Scheduled backups, as the placement leader knows them.
+struct ScheduledBackupInfo {
+  std::string location;  // the URL without its parameters
+  // Of this cluster's newest backup; unset: none is known.
+  std::optional<std::chrono::system_clock::time_point> time;
+  std::string error;  // of the last attempt; empty after a success
+};
+
 // The counts, the nodes and the shards are read one after the other.
 struct ClusterStatus {
-  std::uint32_t leader = 0;                   // the node that leads the placement manager
-  std::uint32_t nodes_up = 0;                 // nodes that respond
-  std::uint32_t shards_healthy = 0;           // with a leader and all their voters
-  std::uint32_t shards_under_replicated = 0;  // with too few live voters
-  std::uint32_t shards_leaderless = 0;        // these cannot serve
-  std::uint32_t moves_active = 0;             // moves and splits that have not ended
-  std::vector<NodeInfo> nodes;                // by id
-  std::vector<ShardInfo> shards;              // by id
+  std::uint32_t leader = 0;                        // the node that leads the placement manager
+  std::uint32_t nodes_up = 0;                      // nodes that respond
+  std::uint32_t shards_healthy = 0;                // with a leader and all their voters
+  std::uint32_t shards_under_replicated = 0;       // with too few live voters
+  std::uint32_t shards_leaderless = 0;             // these cannot serve
+  std::uint32_t moves_active = 0;                  // moves and splits that have not ended
+  std::vector<NodeInfo> nodes;                     // by id
+  std::vector<ShardInfo> shards;                   // by id
+  std::optional<ScheduledBackupInfo> backup = {};  // unset: the leader has no `backup_to`
+  std::vector<std::uint32_t> nodes_awaiting_restore = {};  // `restore_if_new` keeps them closed
 };
 
 }  // namespace decree

@@ -365,6 +365,26 @@ void Add(Text& text, const node::RememberedResponses& remembered) {
       remembered.idempotency_bytes);
 }
 
+// A node that has stopped leading keeps its time, which is never later than its successor's.
+void Add(Text& text, const node::BackupStatus& backup) {
+  if (backup.config.location.empty()) return;
+  const auto sample = [&text](const char* name, const char* type, const char* help,
+                              const std::string& value) {
+    text.Family(name, type, help);
+    text.Sample(name, value);
+  };
+  sample("decree_backup_last_success_timestamp_seconds", "gauge",
+         "Time of the newest backup known to this node, in seconds since the Unix epoch, or 0.",
+         FormatDecimal(static_cast<double>(backup.state.time_ms) / 1000, 3));
+  sample("decree_backup_interval_seconds", "gauge", "Interval between scheduled backups.",
+         FormatDecimal(std::chrono::duration<double>(backup.config.every).count(), 3));
+  sample("decree_backup_failures_total", "counter", "Scheduled backups that failed on this node.",
+         std::to_string(backup.state.failures));
+  sample("decree_backup_uploaded_bytes_total", "counter",
+         "Bytes that this node uploaded for scheduled backups.",
+         std::to_string(backup.state.uploaded_bytes));
+}
+
 void Add(Text& text, const node::NodeFigures& figures) {
   Add(text, figures.limits);
   text.Gauge("decree_replicas", "Replicas on this node.", figures.replicas);
@@ -494,6 +514,7 @@ std::string ToPrometheus(const HttpMetrics& metrics, const NodeFacts& facts,
               "Reads that ran on the calling thread of an embedding program.");
   text.Sample("decree_local_reads_total", std::to_string(figures.direct_reads));
   Add(text, figures.read_snapshots);
+  Add(text, figures.backup);
   Add(text, process);
   return text.Take();
 }

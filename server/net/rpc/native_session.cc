@@ -227,6 +227,10 @@ void NativeSession::OnRequest(const Frame& frame) {
     ++unanswered_;
     return Refuse(id, admitted.error().code(), admitted.error().detail());
   }
+  if (!peer && IsShardCall(request.method) && door_.AwaitsRestore()) {
+    ++unanswered_;
+    return Refuse(id, Errc::kUnavailable, node::kAwaitsRestore);
+  }
   const bool old_client = !peer && protocol_ < kSplitProtocol && IsShardCall(request.method);
   if (old_client && worker_.Now() - reported_old_at_ >= kReportOldClientEvery) {
     reported_old_at_ = worker_.Now();

@@ -4,6 +4,7 @@
 #include <map>
 #include <set>
 
+#include "kv/base/time_text.h"
 #include "kv/state/shard_quotas.h"
 #include "rebalance/monitor/quorum.h"
 #include "rebalance/placement/display_text.h"
@@ -216,6 +217,37 @@ void AddStuckAlarms(const AdminView& view, json::array& alarms) {
   }
 }
 
+// Only the placement leader makes backups, so one without a location stops them.
+void AddUnscheduledBackupAlarm(const AdminView& view, json::array& alarms) {
+  std::string nodes;
+  for (const auto& [node, heard] : view.leader.heard()) {
+    if (!heard.report.backup.scheduled || !view.leader.Alive(node)) continue;
+    nodes += (nodes.empty() ? "node " : ", node ") + ToString(node);
+  }
+  if (nodes.empty()) return;
+  AddNodeAlarm(alarms, "backup_stale", view.self,
+               "no backups are made: --backup-to is set on " + nodes + ", but not on node " +
+                   ToString(view.self) + ", the placement leader; set it on every node");
+}
+
+void AddBackupAlarms(const AdminView& view, json::array& alarms) {
+  const std::string& location = view.backup.config.location;
+  const BackupState& state = view.backup.state;
+  if (location.empty()) return AddUnscheduledBackupAlarm(view, alarms);
+  if (view.backup.stale) {
+    const std::string newest =
+        state.time_ms == 0 ? "no backup of this cluster is known in " + location
+                           : "the newest backup in " + location + " is from " +
+                                 FormatRfc3339(state.time_ms) + ", more than three intervals ago";
+    const std::string cause =
+        state.error.empty() ? "the current attempt has not ended" : "last error: " + state.error;
+    AddNodeAlarm(alarms, "backup_stale", view.self, newest + "; " + cause);
+  }
+  if (state.prune_error.empty()) return;
+  AddNodeAlarm(alarms, "backup_prune_failed", view.self,
+               "failed to prune the backups in " + location + ": " + state.prune_error);
+}
+
 }  // namespace
 
 json::array AlarmsJson(const AdminView& view) {
@@ -239,6 +271,7 @@ json::array AlarmsJson(const AdminView& view) {
   AddAllShardsAlarms(view, alarms);
   AddLimitAlarms(view, alarms);
   AddNodeWarnings(view, alarms);
+  AddBackupAlarms(view, alarms);
   return alarms;
 }
 

@@ -213,6 +213,26 @@ json::value MomentOrNull(const AdminView& view, WallMs moment) {
 
 std::string_view OnOff(bool on) { return on ? "on" : "off"; }
 
+json::value BackupJson(const BackupStatus& backup) {
+  if (backup.config.location.empty()) return nullptr;
+  const BackupState& state = backup.state;
+  return {{"location", backup.config.location},
+          {"time", state.time_ms != 0 ? json::value(state.time_ms) : json::value()},
+          {"error", state.error.empty() ? json::value() : json::value(state.error)}};
+}
+
+// Below format level 7, the leader knows this only of itself.
+json::array NodesAwaitingRestoreJson(const AdminView& view) {
+  json::array nodes;
+  for (const auto& [node, heard] : view.leader.heard()) {
+    const bool waits = node == view.self
+                           ? view.backup.awaits_restore
+                           : heard.report.backup.awaits_restore && view.leader.Alive(node);
+    if (waits) nodes.emplace_back(node.value);
+  }
+  return nodes;
+}
+
 json::array PendingRepairsJson(const AdminView& view) {
   json::array repairs;
   for (const auto& repair : rebalance::FindPendingRepairs(view.state, view.now)) {
@@ -322,6 +342,8 @@ json::object ClusterJson(const AdminView& view) {
           {"drain", OnOff(view.state.settings().drain)},
           {"spread", rebalance::Spread(planned)},
           {"time", view.clocks.cluster.earliest},
+          {"backup", BackupJson(view.backup)},
+          {"nodes_awaiting_restore", NodesAwaitingRestoreJson(view)},
           {"alarms", AlarmsJson(view)}};
 }
 

@@ -24,6 +24,7 @@ struct AdminView {
   ReplicaFindings findings = {};
   std::int64_t clock_offset_ms = 0;
   ClockReport clocks = {.cluster = {.from_majority = false}};
+  BackupStatus backup = {};
 
   // Made on first use, because most pages need none.
   const rebalance::ClusterView& cluster() const {

@@ -218,7 +218,7 @@ void Impl::Run(void (Impl::*handler)(AdminCall&&), bool of_reports, AdminCall&& 
 
 AdminView Impl::View() const {
   return {*port.state(), leader,          mover,              port.self(),
-          port.Time(),   port.Findings(), port.ClockOffset(), port.Clocks()};
+          port.Time(),   port.Findings(), port.ClockOffset(), port.Clocks(), port.Backup()};
 }
 
 // ---- reading ----

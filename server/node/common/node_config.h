@@ -15,6 +15,7 @@
 #include "kv/state/history.h"
 #include "kv/state/sessions.h"
 #include "rebalance/monitor/worker_index.h"
+#include "server/node/common/backup_state.h"
 #include "server/node/common/host_watch.h"
 #include "server/node/common/memory_budget.h"
 
@@ -89,6 +90,7 @@ struct NodeConfig {
   std::function<CpuLimit()> cpu_limit;             // reads files; may be unset
   bool guarded = false;     // its doors ask who comes; told to those who change tokens
   bool all_shards = false;  // the planner gives this node a voter of every shard
+  BackupConfig backup = {};
 };
 
 // The first worker, because a node may have only one.

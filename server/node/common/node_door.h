@@ -40,6 +40,8 @@ class NodeDoor {
   virtual ClusterId cluster() const = 0;  // 0 before it is known
   virtual FormatLevel format_level() const = 0;
   virtual bool ready() const = 0;
+  // While true, the listeners refuse the data requests of clients.
+  virtual bool AwaitsRestore() const { return false; }
   virtual void CheckStrictReadiness(ReadinessScope /*scope*/,
                                     const std::function<void(const Status&)>& done) {
     done(Error(Errc::kUnavailable, "this node does not support strict readiness"));

@@ -13,6 +13,7 @@
 #include "kv/engine/row_cache.h"
 #include "kv/fs/disk_counts.h"
 #include "rebalance/monitor/limit_usage.h"
+#include "server/node/common/backup_state.h"
 
 namespace decree::node {
 
@@ -156,6 +157,7 @@ struct NodeFigures {
   ReadSnapshotFigures read_snapshots;
   std::uint64_t direct_reads = 0;  // that ran on the threads of an embedding program
   std::int64_t clock_skew_ms = 0;  // of this node's wall clock from the majority's
+  BackupStatus backup;
 };
 
 }  // namespace decree::node

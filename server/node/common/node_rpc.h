@@ -130,11 +130,17 @@ struct ReportChanges {
   std::vector<ReplicaKey> removed;
   DECREE_FIELDS(id, base, report, removed)
 };
+struct Level7Report {
+  std::vector<rebalance::NodeWarning> warnings;
+  Trailing<rebalance::BackupReport> backup = {};
+  bool operator==(const Level7Report&) const = default;
+  DECREE_FIELDS(warnings, backup)
+};
 struct ProfileReport {
   rebalance::NodeProfile node;
-  TrailingVector<rebalance::NodeWarning> warnings = {};  // from level 7
+  Trailing<Level7Report> level7 = {};
   bool operator==(const ProfileReport&) const = default;
-  DECREE_FIELDS(node, warnings)
+  DECREE_FIELDS(node, level7)
 };
 struct Level6Report {
   rebalance::HealthReport health;

@@ -103,6 +103,7 @@ NodeFigures Control::Figures() {
   NodeFigures figures = reporter_.figures();
   figures.placement = desk_.Figures();
   figures.ended_moves = desk_.ended_moves();
+  figures.backup = backups_.status();
   figures.clock_skew_ms = clocks_.Report().skew_ms[identity_.node];
   figures.memory_budget_bytes = node_->config.memory.total_bytes;
   if (node_->row_cache) figures.row_cache = node_->row_cache->Count();
@@ -115,6 +116,7 @@ NodeFigures Control::Figures() {
 }
 
 void Control::CheckReadiness(ReadinessScope scope, StrictReadiness::Done done) {
+  if (const Status open = backups_.CheckRestoreWait(); !open) return done(open);
   if (scope == ReadinessScope::kServing) {
     const auto map = maps_.map();
     return done(map ? CheckServing(*map, peers_)
@@ -144,6 +146,7 @@ void Control::OnBooted(Result<BootResult> boot) {
   format_.Use(boot->format_level);
   node_->transport->SetIdentity(identity_.cluster, identity_.node);
   tokens_.Start(std::move(boot->tokens));
+  backups_.Start();
   if (boot->map) maps_.Offer(std::move(*boot->map));
   const Duration timeout = node_->config.join_timeout;
   if (timeout > Duration{0} && maps_.map() && rebalance::IsProvisional(*maps_.map())) {

@@ -13,6 +13,7 @@
 #include "server/node/control/reporting/strict_readiness.h"
 #include "server/node/control/startup/boot.h"
 #include "server/node/control/startup/founder_guard.h"
+#include "server/node/control/state/backup_monitor.h"
 
 namespace decree::node {
 
@@ -31,6 +32,7 @@ class Control {
   NodeFigures Figures();
   void CheckReadiness(ReadinessScope scope, StrictReadiness::Done done);
   void OnOldClient(std::string address) { reporter_.old_clients().Note(std::move(address)); }
+  BackupMonitor& backups() { return backups_; }
 
  private:
   void OnBooted(Result<BootResult> boot);
@@ -63,6 +65,7 @@ class Control {
   MapCache maps_;
   TokenKeeper tokens_{*node_, catalogs_};
   FormatKeeper format_{*node_, catalogs_};
+  BackupMonitor backups_{*node_, catalogs_};
   DuplicateCheck duplicates_{*node_, catalogs_, maps_};
   FounderGuard founder_{*node_, catalogs_, maps_};
   RestoreGuard restores_;
@@ -76,7 +79,7 @@ class Control {
   PeerMonitor peers_;
   ClockMonitor clocks_;
   Reporter reporter_;
-  PlacementDesk desk_{*node_, restores_, clocks_, relay_};
+  PlacementDesk desk_{*node_, restores_, clocks_, relay_, backups_};
   PlacementService placement_{*node_, maps_, desk_, link_, duplicates_, identity_, tokens_};
   ControlDispatcher dispatcher_;
 

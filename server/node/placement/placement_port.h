@@ -72,6 +72,7 @@ class PlacementPort {
   virtual void OnHandedOver(ShardId /*shard*/, NodeId /*from*/, const RpcResponse& /*answer*/) {}
   virtual double RequestsPerSecond(NodeId /*node*/) { return 0; }  // as it last reported
   virtual ReplicaFindings Findings() { return {}; }
+  virtual BackupStatus Backup() { return {}; }
 };
 
 }  // namespace decree::node

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
 
@@ -87,8 +88,10 @@ Level3Report ToLevel3(const ReportChanges& changes, FormatLevel level) {
   if (level >= kFormatLevel5) report.level4->level5->node = changes.report.vitals;
   if (level >= kFormatLevel6)
     *report.level4->level5->level6 = {changes.report.health, {{changes.report.profile}}};
-  if (level >= kFormatLevel7)
-    report.level4->level5->level6->profile->warnings = changes.report.warnings;
+  if (level >= kFormatLevel7) {
+    *report.level4->level5->level6->profile->level7 = {changes.report.warnings,
+                                                       {changes.report.backup}};
+  }
   return report;
 }
 
@@ -102,7 +105,9 @@ ReportChanges FromLevel3(Level3Report report) {
   node.vitals = std::move(level5.node);
   node.health = std::move(level5.level6->health);
   node.profile = level5.level6->profile->node;
-  node.warnings = std::move(level5.level6->profile->warnings);
+  Level7Report& level7 = *level5.level6->profile->level7;
+  node.warnings = std::move(level7.warnings);
+  if (!DECREE_BUG(BACKUP_FLAG_DROPPED)) node.backup = *level7.backup;
   level5.replicas.resize(node.replicas.size());
   report.replica_splits.resize(node.replicas.size());
   for (std::size_t i = 0; i < node.replicas.size(); ++i) {

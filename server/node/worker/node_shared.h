@@ -19,6 +19,8 @@ struct NodeShared : NodeResources {
   // Written by the control plane, read by all.
   std::atomic<bool> serving{false};
   std::atomic<bool> stopping{false};
+  std::atomic<bool> leads_placement{false};
+  std::atomic<bool> awaits_restore{false};
 
   Worker& WorkerOf(ShardId shard) { return *workers[WorkerIndexOf(shard, workers.size())]; }
   // Any thread.

@@ -35,6 +35,15 @@ TEST(ReportChangesTest, WarningsAreSentFromLevel7) {
             changes.report.warnings);
 }
 
+TEST(ReportChangesTest, BackupFlagsAreSentFromLevel7) {
+  ReportChanges changes;
+  const std::string without = Encode(ToLevel3(changes, kFormatLevel6));
+  changes.report.backup = {.scheduled = true, .awaits_restore = true};
+  EXPECT_EQ(Encode(ToLevel3(changes, kFormatLevel6)), without);
+  const std::string bytes = Encode(ToLevel3(changes, kFormatLevel7));
+  EXPECT_EQ(FromLevel3(Decode<Level3Report>(bytes).value()).report.backup, changes.report.backup);
+}
+
 TEST(ReportChangesTest, LostAndRepeatedReportsNeverGiveAWrongList) {
   Random random(3);
   ReportEncoder encoder(7);

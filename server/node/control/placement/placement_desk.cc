@@ -9,11 +9,12 @@
 namespace decree::node {
 
 PlacementDesk::PlacementDesk(ControlContext& node, const RestoreGuard& restores,
-                             const ClockMonitor& clocks, Relay& relay)
+                             const ClockMonitor& clocks, Relay& relay, BackupMonitor& backups)
     : node_(&node),
       restores_(restores),
       clocks_(clocks),
       relay_(relay),
+      backups_(backups),
       leader_(*this),
       mover_(
           *this, [this](NodeId node) { return leader_.Silent(node); }, node.config.catch_up_gap,
@@ -33,6 +34,7 @@ void PlacementDesk::OnHost() {
   if (leads == leading_) return;
   leading_ = leads;
   if (leads) {
+    backups_.OnLeadership(true);
     leader_.Start();
     mover_.Start();
     check_.Start();
@@ -44,6 +46,7 @@ void PlacementDesk::OnHost() {
 
 void PlacementDesk::Stop() {
   leading_ = false;
+  backups_.OnLeadership(false);
   replacer_.Stop();
   check_.Stop();
   mover_.Stop();

@@ -15,6 +15,7 @@
 #include "server/node/common/node_rpc.h"
 #include "server/node/control/placement/relay.h"
 #include "server/node/control/recovery/restore_guard.h"
+#include "server/node/control/state/backup_monitor.h"
 #include "server/node/placement/background_check.h"
 #include "server/node/placement/ended_moves.h"
 #include "server/node/placement/format_upgrader.h"
@@ -30,7 +31,7 @@ namespace decree::node {
 class PlacementDesk : public PlacementPort {
  public:
   PlacementDesk(ControlContext& node, const RestoreGuard& restores, const ClockMonitor& clocks,
-                Relay& relay);
+                Relay& relay, BackupMonitor& backups);
 
   // A placement replica of this node changed: leadership, applied state, or it closed.
   void OnHost();
@@ -91,12 +92,14 @@ class PlacementDesk : public PlacementPort {
   }
   double RequestsPerSecond(NodeId node) override;
   ReplicaFindings Findings() override;
+  BackupStatus Backup() override { return backups_.status(); }
 
  private:
   ControlContext* node_;
   const RestoreGuard& restores_;
   const ClockMonitor& clocks_;
   Relay& relay_;
+  BackupMonitor& backups_;
   bool leading_ = false;
   PlacementLeader leader_;
   MoveDriver mover_;

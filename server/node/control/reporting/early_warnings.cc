@@ -32,8 +32,8 @@ std::optional<rebalance::NodeWarning> CheckCertificateExpiry(ControlContext& nod
 
 }  // namespace
 
-TrailingVector<rebalance::NodeWarning> EarlyWarnings::Check(ControlContext& node) {
-  TrailingVector<rebalance::NodeWarning> warnings;
+std::vector<rebalance::NodeWarning> EarlyWarnings::Check(ControlContext& node) {
+  std::vector<rebalance::NodeWarning> warnings;
   if (auto expiry = CheckCertificateExpiry(node)) warnings.push_back(*std::move(expiry));
   const Instant now = node.control_executor().Now();
   const SnapshotLimitPercents percents = node.read_snapshots.Figures(now).limits;

@@ -4,6 +4,7 @@
 
 #include <map>
 #include <string>
+#include <vector>
 
 #include "rebalance/monitor/node_report.h"
 #include "server/node/control/state/control_context.h"
@@ -13,7 +14,7 @@ namespace decree::node {
 class EarlyWarnings {
  public:
   // Returns the present warnings, and logs each at most once an hour.
-  TrailingVector<rebalance::NodeWarning> Check(ControlContext& node);
+  std::vector<rebalance::NodeWarning> Check(ControlContext& node);
 
  private:
   std::map<std::string, Instant> next_log_;  // by kind and limit

@@ -61,6 +61,7 @@ void Reporter::Collect(Instant due) {
   collection->report.guarded = node_->config.guarded;
   collection->report.profile = Profile();
   collection->report.warnings = warnings_.Check(*node_);
+  collection->report.backup = {!node_->config.backup.location.empty(), node_->awaits_restore};
   collection->report.split = {static_cast<std::uint32_t>(node_->workers.size()),
                               old_clients_.Recent()};
   for (const store::Disk* disk : node_->disks) {
