@@ -7,6 +7,7 @@
 #include <map>
 #include <string>
 
+#include "client/bulk/backup_sink.h"
 #include "client/bulk/frozen_files.h"
 #include "client/bulk/progress.h"
 #include "client/src/node_caller.h"
@@ -14,6 +15,28 @@
 #include "decree/client.h"
 
 namespace decree::bulk {
+
+struct CopyRequest {
+  bool partial = false;                                 // shards without a quorum are no error
+  std::chrono::milliseconds timeout = kDefaultTimeout;  // of reading the shard map
+  ProgressSink progress = IgnoreProgress;
+};
+
+struct CopyReport {
+  std::uint64_t bytes_read = 0;         // from nodes
+  bool whole_transactions = true;       // false: the backup may hold a part of a transaction
+  std::chrono::milliseconds paused{0};  // transactions, in total
+  std::map<std::uint32_t, std::string> refusals;  // why responding nodes gave no copy, by shard
+  bool one_instant = false;                       // all shards are of the same
+  bool instant_missed = false;                    // although the cluster can give one
+  DamagedShards damaged;                          // the backup holds none of these files
+  ShardGaps gaps;
+  std::uint64_t frozen_ms = 0;  // by this machine's clock; the backup holds no later write
+};
+
+// Copies every shard into the sink, and starts again if one splits meanwhile.
+Result<CopyReport> CopyCluster(const CopyRequest& request, BackupSink& sink,
+                               client::NodeCaller& calls, const Client& db);
 
 struct BackupRequest {
   BackupOptions options;                                // only `directory`, `base` and `full`
@@ -24,20 +47,13 @@ struct BackupRequest {
   std::function<Status()> on_locked = [] { return Status(); };
 };
 
-struct BackupReport {
+struct BackupReport : CopyReport {
   BackupManifest manifest;
   std::string base;
-  std::uint64_t bytes_read = 0;
-  bool whole_transactions = true;
-  std::chrono::milliseconds paused{0};            // transactions, in total
-  std::map<std::uint32_t, std::string> refusals;  // why responding nodes gave no copy, by shard
-  bool one_instant = false;
-  bool instant_missed = false;  // although the cluster can give one
-  DamagedShards damaged;        // the backup holds none of these files
 };
 
-// `calls` and `db` must reach the same cluster. After an error, the same request resumes the
-// backup.
+// To a directory. `calls` and `db` must reach the same cluster. After an error, the same request
+// resumes the backup.
 Result<BackupReport> BackUp(const BackupRequest& request, client::NodeCaller& calls,
                             const Client& db);
 

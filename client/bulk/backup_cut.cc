@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/bulk/backup_fence.h"
+#include "client/bulk/cluster_time.h"
 #include "client/bulk/progress.h"
 #include "client/bulk/start_operation.h"
 #include "kv/routing/read_snapshots.h"
@@ -57,6 +58,7 @@ Status BackupCut::Freeze(ClientBackend& backend, std::chrono::milliseconds fence
   const auto began = std::chrono::steady_clock::now();
   const Status frozen = FreezeBehindFence(backend, fence_duration);
   paused_ = std::chrono::ceil<std::chrono::milliseconds>(std::chrono::steady_clock::now() - began);
+  frozen_ms_ = WallMsNow();
   return frozen && two_steps_ ? OpenCuts() : frozen;
 }
 
@@ -71,6 +73,7 @@ Status BackupCut::FreezeOneInstant(const Client& db) {
   const auto taken = TakeSnapshot(db);
   if (!taken) return taken.error();
   pinned_ = true;
+  frozen_ms_ = WallMsNow();
   const ReadSnapshotId& snapshot = **taken;
   const auto open = [&](std::uint32_t shard) -> Status {
     auto files =

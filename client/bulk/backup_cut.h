@@ -30,6 +30,7 @@ class BackupCut {
   Status FreezeOneInstant(const Client& db);
   bool pinned() const { return pinned_; }                       // it got that snapshot
   std::chrono::milliseconds paused() const { return paused_; }  // the fence's time, or the pause
+  std::uint64_t frozen_ms() const { return frozen_ms_; }        // the cut holds no later write
   // From any thread. Null unless the shard is frozen.
   std::shared_ptr<FrozenFiles> Files(std::uint32_t shard);
   void Release(std::uint32_t shard) { Exchange(shard, nullptr); }
@@ -50,6 +51,7 @@ class BackupCut {
   const bool two_steps_;
   std::chrono::milliseconds paused_{0};
   bool pinned_ = false;
+  std::uint64_t frozen_ms_ = 0;  // by this machine's clock
   std::mutex mutex_;
   std::vector<std::shared_ptr<FrozenFiles>> frozen_;
   std::optional<PeriodicJob> keep_alive_;

@@ -6,9 +6,11 @@
 #include <thread>
 
 #include "client/bulk/backup_cut.h"
+#include "client/bulk/cluster_time.h"
 #include "client/bulk/progress.h"
 #include "kv/api/backup.h"
 #include "kv/base/check.h"
+#include "kv/base/format_level.h"
 #include "kv/base/hex.h"
 
 namespace decree::bulk {
@@ -42,25 +44,44 @@ std::vector<ShardAtDepth> SelfAndAncestors(ShardAtDepth shard, std::uint32_t roo
   return lineage;
 }
 
+// Release 0.1.0 reports no format level.
+std::optional<FormatLevel> ReadFormatLevel(const Client& db, std::chrono::milliseconds timeout) {
+  const auto reply = db.Admin("GET", "/v1/admin/cluster", "", timeout);
+  if (!reply || reply->status != 200) return std::nullopt;
+  boost::system::error_code malformed;
+  const boost::json::value cluster = boost::json::parse(reply->body, malformed);
+  if (malformed) return std::nullopt;
+  const boost::json::value* level = cluster.find_pointer("/format_level", malformed);
+  return std::max(kFirstFormatLevel, level ? level->to_number<FormatLevel>(malformed) : 0);
+}
+
 }  // namespace
 
-BackupRun::BackupRun(const BackupRequest& request, client::NodeCaller& calls, const Client& db,
-                     BackupWriter& writer, const ShardRanges& ranges)
+bool HasReadSnapshots(client::NodeCaller& calls, const Client& db,
+                      std::chrono::milliseconds timeout) {
+  const auto timeout_ms = static_cast<std::uint64_t>(timeout.count());
+  const RpcResponse map = calls.Call({}, {Method::kGetMap, {}, timeout_ms, {}});
+  return map.info->format_level >= kFormatLevel6 || ReadFormatLevel(db, timeout) >= kFormatLevel6;
+}
+
+BackupRun::BackupRun(const CopyRequest& request, client::NodeCaller& calls, const Client& db,
+                     BackupSink& sink, const ShardRanges& ranges)
     : request_(request),
       db_(db),
       calls_(calls),
       backend_(*detail::BackendOf(db)),
-      writer_(writer),
+      sink_(sink),
       ids_(ranges.All()),
       roots_(ranges.roots()),
       shards_(static_cast<std::uint32_t>(ids_.size())) {
   const auto failed = std::make_shared<FailedSources>();
   for (std::uint32_t shard = 0; shard < shards_; ++shard) {
-    sources_.push_back({NodeId{writer.NodeOfBase(shard)}, failed});
+    sources_.push_back({sink.NodeOfBase(shard), failed});
   }
 }
 
-Status BackupRun::Run(const ShardMap* reachable) {
+Result<CopyReport> BackupRun::Run(const ShardMap* reachable) {
+  DECREE_CHECK(reachable == nullptr || sink_.reads_rows());  // it compares the slots of replicas
   const auto report = [this](bool finished) {
     request_.progress({"backup", done_, shards_, finished, {}, bytes_read_.load()});
   };
@@ -70,9 +91,11 @@ Status BackupRun::Run(const ShardMap* reachable) {
     const PeriodicJob redraw(kRedraw, [&] { report(false); });
     copied = reachable ? CopyWhatIsLeft(*reachable) : CopyAll();
   }
-  if (!copied) return Interrupted() ? Status(GivenUp()) : copied;
+  if (!copied) return Interrupted() ? GivenUp() : copied.error();
   report(true);
-  return {};
+  report_.bytes_read = bytes_read_;
+  report_.damaged = sources_.front().failed->damaged();
+  return report_;
 }
 
 bool BackupRun::HasSplit() {
@@ -83,20 +106,21 @@ bool BackupRun::HasSplit() {
 bool BackupRun::stopping() const { return failed_ || Interrupted(); }
 
 Status BackupRun::CopyAll() {
-  if (!request_.partial && HasReadSnapshots()) {
+  if (!request_.partial && HasReadSnapshots(calls_, db_, request_.timeout)) {
     Status copied = CopyCuts(true);
-    if (!instant_missed_) return copied;
+    if (!report_.instant_missed) return copied;
   }
   Result<FenceSupport> support = ProbeFences();
   if (!support) return support.error();
   if (*support == FenceSupport::kSupported) return CopyCuts(false);
   Status copied = CopyShards([this](std::uint32_t shard) { return FreezeAndCopy(shard); });
   if (!copied) return copied;
+  report_.frozen_ms = WallMsNow();
   support = ProbeFences();  // the format level may have been raised meanwhile
   if (!support) return support.error();
   if (*support == FenceSupport::kSupported) return CopyCuts(false);
-  whole_transactions_ =
-      *support == FenceSupport::kNoTransactions || ReadFormatLevel() == kFirstFormatLevel;
+  report_.whole_transactions =
+      *support == FenceSupport::kNoTransactions || ReadFormatLevel(db_, request_.timeout) == kFirstFormatLevel;
   return {};
 }
 
@@ -104,9 +128,9 @@ Status BackupRun::CopyWhatIsLeft(const ShardMap& reachable) {
   const Result<ShardSurvey> survey = SurveyShards(calls_, reachable);
   if (!survey) return survey.error();
   if (survey->leaderless.empty()) return CopyAll();
-  whole_transactions_ = false;
+  report_.whole_transactions = false;
   Status copied = CopyShards([&](std::uint32_t shard) { return CopySurvivor(*survey, shard); });
-  if (!copied || gaps_.missing.size() < shards_) return copied;
+  if (!copied || report_.gaps.missing.size() < shards_) return copied;
   return Error(Errc::kUnavailable, "no replica of any shard responds");
 }
 
@@ -140,10 +164,10 @@ Status BackupRun::CopyStale(const ShardMap& map, std::uint32_t shard) {
     if (outcome.source_failed) outcome = CopyNewestReplica(shard, source, all);
   }
   if (!outcome.status && !outcome.source_failed) return outcome.status;
-  const std::lock_guard lock(gaps_mutex_);
-  (outcome.status ? gaps_.stale : gaps_.missing).insert(shard);
+  const std::lock_guard lock(report_mutex_);
+  (outcome.status ? report_.gaps.stale : report_.gaps.missing).insert(shard);
   if (!outcome.status && !members.empty()) {
-    refusals_[ids_[shard].id.value] = of_members.status.error().ToString();
+    report_.refusals[ids_[shard].id.value] = of_members.status.error().ToString();
   }
   return {};
 }
@@ -156,7 +180,7 @@ BackupRun::Outcome BackupRun::CopyNewestReplica(std::uint32_t shard, ShardAtDept
   std::optional<NodeId> copied;
   Status last = Error(Errc::kUnavailable);
   for (int failures = 0; !nodes.empty(); nodes.pop_front()) {
-    const Slot at_least{copied ? writer_.SlotOf(shard) + 1 : 0};
+    const Slot at_least{copied ? sink_.SlotOf(shard) + 1 : 0};
     const auto frozen = FrozenFiles::OpenStale(calls_, source, nodes.front(), at_least);
     if (stopping()) return {GivenUp()};
     if (!frozen) {
@@ -182,40 +206,22 @@ Result<FenceSupport> BackupRun::ProbeFences() {
   }
 }
 
-// Any node knows that, also while the placement group has no leader.
-bool BackupRun::HasReadSnapshots() {
-  const auto timeout_ms = static_cast<std::uint64_t>(request_.timeout.count());
-  const RpcResponse map = calls_.Call({}, {Method::kGetMap, {}, timeout_ms, {}});
-  return map.info->format_level >= kFormatLevel6 || ReadFormatLevel() >= kFormatLevel6;
-}
-
-// Release 0.1.0 reports no format level.
-std::optional<FormatLevel> BackupRun::ReadFormatLevel() {
-  const auto reply = db_.Admin("GET", "/v1/admin/cluster", "", request_.timeout);
-  if (!reply || reply->status != 200) return std::nullopt;
-  boost::system::error_code malformed;
-  const boost::json::value cluster = boost::json::parse(reply->body, malformed);
-  if (malformed) return std::nullopt;
-  const boost::json::value* level = cluster.find_pointer("/format_level", malformed);
-  return std::max(kFirstFormatLevel, level ? level->to_number<FormatLevel>(malformed) : 0);
-}
-
 Status BackupRun::CopyCuts(bool from_snapshot) {
   int failed_cuts = 0;
   int failed_copies = 0;
-  const bool at_level_3 = from_snapshot || ReadFormatLevel() >= kFormatLevel3;
+  const bool at_level_3 = from_snapshot || ReadFormatLevel(db_, request_.timeout) >= kFormatLevel3;
   while (true) {
     // The writes between the two steps may be more than the nodes can remember.
     const bool two_steps = at_level_3 && failed_cuts < kTriesInTwoSteps;
-    one_instant_ = from_snapshot && two_steps;
+    report_.one_instant = from_snapshot && two_steps;
     if (from_snapshot && !two_steps) {
-      instant_missed_ = true;
+      report_.instant_missed = true;
       return Error(Errc::kUnavailable, "cannot cut all shards at one instant");
     }
     BackupCut cut(calls_, ids_, sources_, two_steps);
-    Status frozen = one_instant_ ? cut.FreezeOneInstant(db_)
+    Status frozen = report_.one_instant ? cut.FreezeOneInstant(db_)
                                  : cut.Freeze(backend_, FenceDuration(shards_, failed_cuts));
-    paused_ += cut.paused();
+    report_.paused += cut.paused();
     if (!frozen) {
       // Before it set a fence, the cut has already waited long for a shard.
       const bool fenced = cut.pinned() || cut.paused().count() > 0;
@@ -225,6 +231,7 @@ Status BackupRun::CopyCuts(bool from_snapshot) {
       continue;
     }
     failed_cuts = 0;
+    report_.frozen_ms = cut.frozen_ms();
     std::atomic<bool> source_failed{false};
     Status copied = CopyShards([&](std::uint32_t shard) {
       const Outcome outcome = Copy(shard, *cut.Files(shard));
@@ -262,8 +269,17 @@ Status BackupRun::FreezeAndCopy(std::uint32_t shard) {
   }
 }
 
+// A shard can split between the request for its files and their checkpoint, which then holds only
+// half of its keys. The cut of a read snapshot also fixes the shard's range.
+Status BackupRun::CheckNotSplit(std::uint32_t shard) {
+  if (sink_.reads_rows() || report_.one_instant) return {};
+  const auto map = calls_.FetchMap(request_.timeout);
+  return map ? FrozenFiles::CheckLeader(calls_, **map, ids_[shard]) : map.error();
+}
+
 BackupRun::Outcome BackupRun::Copy(std::uint32_t shard, FrozenFiles& frozen,
                                    const std::optional<ShardRange>& part) {
+  if (Status whole = CheckNotSplit(shard); !whole) return {whole, whole.error() != Errc::kConflict};
   Outcome outcome;
   BackupSource source;
   source.node = frozen.node().value;
@@ -283,7 +299,7 @@ BackupRun::Outcome BackupRun::Copy(std::uint32_t shard, FrozenFiles& frozen,
   // Checking the files of the base or of an earlier attempt reads nothing from the node, and can
   // take longer than the minute for which it keeps unread files.
   const PeriodicJob keep_alive(kCopyKeepAliveInterval, [&frozen] { frozen.KeepAlive(); });
-  outcome.status = writer_.CopyShard(shard, source);
+  outcome.status = sink_.CopyShard(shard, source);
   // Damaged bytes may be its disk's: another replica has others.
   if (!outcome.status && (outcome.status.error() == Errc::kCorruption || frozen.unreadable())) {
     outcome.source_failed = true;

@@ -14,10 +14,8 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <map>
 #include <mutex>
 #include <optional>
-#include <string>
 #include <vector>
 
 #include "client/bulk/backup.h"
@@ -25,30 +23,24 @@
 #include "client/bulk/frozen_files.h"
 #include "client/bulk/shard_survey.h"
 #include "decree/backup.h"
-#include "kv/base/format_level.h"
 
 namespace decree::bulk {
 
+// Whether the cluster is at format level 6 or later. Any node knows that, also while the placement
+// group has no leader.
+bool HasReadSnapshots(client::NodeCaller& calls, const Client& db,
+                      std::chrono::milliseconds timeout);
+
 class BackupRun {
  public:
-  BackupRun(const BackupRequest& request, client::NodeCaller& calls, const Client& db,
-            BackupWriter& writer, const ShardRanges& ranges);
+  BackupRun(const CopyRequest& request, client::NodeCaller& calls, const Client& db,
+            BackupSink& sink, const ShardRanges& ranges);
 
   // The first error ends it; kCancelled: interrupted.
   // With a map from FetchReachableMap, shards without a quorum are no error.
-  Status Run(const ShardMap* reachable);
+  Result<CopyReport> Run(const ShardMap* reachable);
   // After Run has failed: whether a shard has split meanwhile, so that a new run may succeed.
   bool HasSplit();
-
-  const ShardGaps& gaps() const { return gaps_; }
-  const std::map<std::uint32_t, std::string>& refusals() const { return refusals_; }  // by id
-  DamagedShards damaged() const { return sources_.front().failed->damaged(); }
-  std::uint64_t bytes_read() const { return bytes_read_; }  // from nodes
-  // False: the backup may hold a part of a transaction.
-  bool whole_transactions() const { return whole_transactions_; }
-  bool one_instant() const { return one_instant_; }  // all shards are of the same
-  bool instant_missed() const { return instant_missed_; }  // although the cluster can give one
-  std::chrono::milliseconds paused() const { return paused_; }  // transactions, in total
 
  private:
   struct Outcome {
@@ -62,32 +54,26 @@ class BackupRun {
   Status CopyStale(const ShardMap& map, std::uint32_t shard);
   Outcome CopyNewestReplica(std::uint32_t shard, ShardAtDepth source, std::deque<NodeId> nodes);
   Result<FenceSupport> ProbeFences();
-  std::optional<FormatLevel> ReadFormatLevel();
-  bool HasReadSnapshots();
   Status CopyCuts(bool from_snapshot);
   Status CopyShards(const std::function<Status(std::uint32_t)>& copy);
   Status FreezeAndCopy(std::uint32_t shard);
   // With `part`, the files are from before a split, and only that range of them counts.
   Outcome Copy(std::uint32_t shard, FrozenFiles& frozen,
                const std::optional<ShardRange>& part = {});
+  Status CheckNotSplit(std::uint32_t shard);
   bool stopping() const;
 
-  const BackupRequest& request_;
+  const CopyRequest& request_;
   const Client& db_;
   client::NodeCaller& calls_;
   ClientBackend& backend_;
-  BackupWriter& writer_;
+  BackupSink& sink_;
   const std::vector<ShardAtDepth> ids_;  // by the shard's number in the backup
   const std::uint32_t roots_;
   const std::uint32_t shards_;
   std::vector<SourceChoice> sources_;  // by shard
-  bool whole_transactions_ = true;
-  bool one_instant_ = false;
-  bool instant_missed_ = false;
-  std::mutex gaps_mutex_;
-  ShardGaps gaps_;
-  std::map<std::uint32_t, std::string> refusals_;  // of missing shards whose nodes do respond
-  std::chrono::milliseconds paused_{0};
+  std::mutex report_mutex_;  // while shards are being copied
+  CopyReport report_;
   std::atomic<std::uint32_t> done_{0};
   std::atomic<std::uint64_t> bytes_read_{0};
   std::atomic<bool> failed_{false};  // a shard has failed, so the others stop

@@ -1,4 +1,5 @@
-// The threads of a backup, whose calls to nodes block.
+// The threads of a backup, whose calls to nodes block. They share the stop condition of the thread
+// that starts them.
 #pragma once
 
 #include <algorithm>
@@ -14,6 +15,7 @@
 
 #include "decree/result.h"
 #include "kv/base/host_process.h"
+#include "kv/base/interrupt.h"
 #include "kv/base/process_exit.h"
 
 namespace decree::bulk {
@@ -25,7 +27,8 @@ inline Status ForEachShard(std::uint32_t shards, std::uint32_t threads,
   std::atomic<std::uint32_t> next{0};
   std::atomic<bool> failed{false};
   Status first;
-  const auto work = [&] {
+  const auto work = [&, stop = StopScope::current()] {
+    const StopScope scope(stop);
     for (std::uint32_t shard = next++; shard < shards && !failed; shard = next++) {
       const PausableScope pausable(PausableScope::Work::kMaintenance);
       Status done = job(shard);
@@ -42,7 +45,8 @@ inline Status ForEachShard(std::uint32_t shards, std::uint32_t threads,
 class PeriodicJob {
  public:
   PeriodicJob(std::chrono::milliseconds interval, std::function<void()> job)
-      : job_(std::move(job)), thread_(StartThread([this, interval] {
+      : job_(std::move(job)), thread_(StartThread([this, interval, stop = StopScope::current()] {
+          const StopScope scope(stop);
           while (Sleep(interval)) job_();
         })) {}
   ~PeriodicJob() {

@@ -17,7 +17,10 @@ class ClusterTime {
   // Falls back to this machine's clock if the cluster does not tell its time.
   static ClusterTime Ask(Client& db, std::chrono::milliseconds timeout);
 
-  std::uint64_t NowMs() const { return WallMsNow() + static_cast<std::uint64_t>(ahead_ms_); }
+  std::uint64_t NowMs() const { return FromWallMs(WallMsNow()); }
+  std::uint64_t FromWallMs(std::uint64_t wall_ms) const {
+    return wall_ms + static_cast<std::uint64_t>(ahead_ms_);
+  }
 
  private:
   std::int64_t ahead_ms_ = 0;  // of this machine

@@ -216,7 +216,8 @@ void FrozenFiles::ProbeSources(client::NodeCaller& calls, const ShardMap& map, b
   }
   FailedSources stalled;
   std::atomic<bool> any_works = false;
-  const auto probe = [&](NodeId node, ShardAtDepth shard) {
+  const auto probe = [&, stop = StopScope::current()](NodeId node, ShardAtDepth shard) {
+    const StopScope scope(stop);
     const auto barrier = AskLeader(calls, shard, NodesOf(*map.Find(shard.id), failed));
     if (!barrier) return;
     const RpcResponse response =

@@ -79,6 +79,7 @@ class RestoreRun {
         shards_(shards),
         timeout_(request.timeout),
         time_(ClusterTime::Ask(db, timeout_)),
+        if_absent_(request.if_absent),
         claimed_(request.resume),
         sources_(backup.manifest().shards.size()) {
     for (const BackupShard& shard : backup.manifest().shards) {
@@ -126,6 +127,7 @@ class RestoreRun {
   const std::uint32_t shards_;  // of the cluster
   const std::chrono::milliseconds timeout_;
   const ClusterTime time_;
+  const bool if_absent_;
   bool claimed_;           // no other restore of this backup can begin to write
   std::string first_key_;  // which this run has written to claim the cluster; empty: none
   std::vector<SourceState> sources_;
@@ -134,11 +136,6 @@ class RestoreRun {
   std::atomic<bool> failed_{false};  // a shard could not be written, so the others stop
   mutable std::mutex progress_mutex_;
 };
-
-Record CopyOf(const BackupRecord& record) {
-  return {std::string(record.key), std::string(record.value),
-          static_cast<std::int64_t>(record.expires_at_ms)};
-}
 
 RecordTotals RestoreRun::Expired() const {
   RecordTotals expired;
@@ -236,7 +233,7 @@ Status RestoreRun::ClaimFirstKey() {
     Status read = backup_.ForEachFrom(shard, {}, [&](const BackupRecord& record) {
       if (has_lasting ? record.expires_at_ms != 0 : HasExpired(record)) return true;
       sources_[shard].NoteInCluster(record);
-      first = CopyOf(record);
+      first = ToRecord(record);
       return false;
     });
     if (!read) return read;
@@ -286,6 +283,7 @@ Status RestoreRun::WriteShard(std::uint32_t shard,
   const std::size_t writers = std::min(sources(), kShardsAtOnce);
   Importer importer(db_, shards_, kWritesAtOnce / writers, kTimeoutsPerRecord * timeout_);
   importer.ShareMemoryWith(writers);
+  if (if_absent_) importer.KeepExistingKeys();
   std::uint64_t visited = 0;
   std::uint64_t read = 0;
   const Status visit = backup_.ForEachFrom(shard, *source.start, [&](const BackupRecord& record) {
@@ -302,7 +300,7 @@ Status RestoreRun::WriteShard(std::uint32_t shard,
       if (!stored) return true;  // a copy would outlive its expiry, so it gets the shortest TTL
     }
     source.NoteInCluster(record);
-    importer.Put(read, CopyOf(record), time_);
+    importer.Put(read, ToRecord(record), time_);
     return true;
   });
   importer.Drain();
@@ -385,6 +383,11 @@ Status RunAll(RestoreRun& run, bool resume) {
 }
 
 }  // namespace
+
+Record ToRecord(const BackupRecord& record) {
+  return {std::string(record.key), std::string(record.value),
+          static_cast<std::int64_t>(record.expires_at_ms)};
+}
 
 Status CheckRestoreTarget(const RestoreRequest& request, const Client& db) {
   if (const auto shards = db.ShardCount(); !shards) return shards.error();

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "client/bulk/progress.h"
+#include "client/bulk/record.h"
 #include "decree/backup.h"
 #include "decree/client.h"
 
@@ -16,6 +17,8 @@ struct RestoreRequest {
   bool resume = false;
   std::chrono::milliseconds timeout{10'000};  // of each request
   ProgressSink progress = IgnoreProgress;
+  // For a restore that may still be running when another one has finished. It overwrites no key.
+  bool if_absent = false;
 };
 
 struct RestoreReport {
@@ -23,7 +26,10 @@ struct RestoreReport {
   std::uint64_t expired = 0;
   std::string digest;  // of the records without a TTL
   std::uint32_t shards = 0;
+  std::uint64_t skipped = 0;  // by RestorePrefix, because their keys exist
 };
+
+Record ToRecord(const BackupRecord& record);
 
 // Fails with kPreconditionFailed if the cluster has keys, unless the restore is resumed.
 Status CheckRestoreTarget(const RestoreRequest& request, const Client& db);

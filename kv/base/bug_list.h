@@ -290,6 +290,36 @@
       "a recovered replica that missed a Split keeps the whole range (X10)")                      \
   BUG(BACKUP_READS_FOREIGN_ROWS, "test", "server/backup/backup_files.cc",                         \
       "a backup returns keys of the other half (X20)")                                            \
+  BUG(LOCATION_CLOCK_TRUSTED, "test", "client/bulk/location/repository.cc",                       \
+      "a backup is written or pruned although the clocks differ")                                 \
+  BUG(BACKUP_BURIES_OTHER_CLUSTER, "test", "client/bulk/location/upload.cc",                      \
+      "a cluster backs up onto another's backups without --take-over")                            \
+  BUG(BACKUP_BUILDS_ON_OLD_INDEX, "test", "client/bulk/location/upload.cc",                       \
+      "a backup builds on an index that is not the newest")                                       \
+  BUG(BACKUP_BUILDS_ON_LATE_INDEX, "test", "client/bulk/location/upload.cc",                      \
+      "a backup builds on an index that was stored after its deadline")                           \
+  BUG(BACKUP_REUSES_MISSING_PACK, "test", "client/bulk/location/upload.cc",                       \
+      "a backup builds on an index whose packs are missing")                                      \
+  BUG(BACKUP_COMMITS_LATE, "test", "client/bulk/location/upload.cc",                              \
+      "a backup commits after more than 12 hours")                                                \
+  BUG(BACKUP_TRUSTS_STORE, "test", "client/bulk/location/upload.cc",                              \
+      "a backup commits although the store has lost one of its packs")                            \
+  BUG(BACKUPS_SORT_BY_CLOCK, "test", "client/bulk/location/upload.cc",                            \
+      "a backup from a clock that was ahead stays the newest")                                    \
+  BUG(PRUNE_TAKES_BASE, "test", "client/bulk/location/prune.cc",                                  \
+      "an index goes before its successor has been stored for a day")                             \
+  BUG(PRUNE_TRUSTS_DAMAGED_SUCCESSOR, "test", "client/bulk/location/prune.cc",                    \
+      "an index goes although no newer one is intact")                                            \
+  BUG(PRUNE_TAKES_YOUNG_PACK, "test", "client/bulk/location/prune.cc",                            \
+      "a pack of a running backup goes")                                                          \
+  BUG(PRUNE_SKIPS_UNREADABLE_INDEX, "test", "client/bulk/location/prune.cc",                      \
+      "packs go although an index could not be read")                                             \
+  BUG(PRUNE_TRUSTS_SLOW_LISTING, "test", "client/bulk/location/prune.cc",                         \
+      "packs go after a listing that took half a day")                                            \
+  BUG(PRUNE_TAKES_PACKS_FIRST, "test", "client/bulk/location/prune.cc",                           \
+      "packs go before the indexes that name them")                                               \
+  BUG(PRUNE_FOLLOWS_CLOCK_JUMP, "test", "client/bulk/location/prune.cc",                          \
+      "a clock that jumps ahead expires all backups at once")                                     \
   BUG(FINALIZE_TURNS_SPLIT_ON, "test", "rebalance/placement/placement_format.cc",                 \
       "raising the format level turns splitting on (X21)")                                        \
   BUG(OLD_CLIENT_GETS_CHILDREN, "test", "server/net/rpc/old_client.cc",                           \

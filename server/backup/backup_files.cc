@@ -8,9 +8,9 @@
 #include "kv/api/shard_ranges.h"
 #include "kv/base/bug.h"
 #include "kv/base/codec.h"
+#include "kv/base/file_checksum.h"
 #include "kv/base/interrupt.h"
 #include "kv/base/process_exit.h"
-#include "kv/engine/rocksdb/rocks_checksum.h"
 #include "kv/engine/rocksdb/rocks_reader.h"
 #include "kv/engine/row_cut.h"
 #include "kv/fs/posix_file.h"
@@ -125,7 +125,7 @@ Status CheckContent(store::Files& files, const std::string& directory, const Bac
   const std::string path = directory + "/" + file.name;
   const auto opened = files.Open(path, store::File::Mode::kRead);
   if (!opened) return opened.error();
-  store::FileChecksum sum;
+  FileChecksum sum;
   for (std::uint64_t offset = 0; offset < file.bytes; offset += kPiece) {
     if (Interrupted()) return GivenUp();
     const Result<std::string> piece =

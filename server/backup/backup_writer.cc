@@ -9,7 +9,7 @@
 
 #include "decree/backup.h"
 #include "kv/api/shard_ranges.h"
-#include "kv/engine/rocksdb/rocks_checksum.h"
+#include "kv/base/file_checksum.h"
 #include "kv/fs/posix_file.h"
 #include "kv/fs/staged_file.h"
 #include "server/backup/backup_files.h"
@@ -137,7 +137,7 @@ struct BackupWriter::Impl {
 
   BackupOptions options;
   const std::shared_ptr<store::Files> files = store::SystemFiles();
-  const std::uint64_t begun_ms = NowMs();
+  const std::uint64_t begun_ms = options.begun_ms != 0 ? options.begun_ms : NowMs();
   std::unique_ptr<store::FileLock> lock;
   std::optional<Backup> base;
   std::mutex mutex;
@@ -203,7 +203,7 @@ Result<BackupFile> BackupWriter::Impl::Fetch(const std::string& path, const Back
   if (Status removed = Remove(path); !removed) return removed.error();
   const auto out = files->Open(path, store::File::Mode::kCreate);
   if (!out) return out.error();
-  store::FileChecksum sum;
+  FileChecksum sum;
   BackupFile got{file.name, 0, {}};
   while (got.bytes < file.bytes) {
     const Result<std::string> bytes = source.read(file, got.bytes);
@@ -316,6 +316,21 @@ std::uint64_t BackupWriter::SlotOf(std::uint32_t shard) const {
   const std::lock_guard lock(impl_->mutex);
   const auto done = impl_->done.find(shard);
   return done == impl_->done.end() ? 0 : done->second.slot;
+}
+
+std::uint64_t BackupWriter::RecordsOf(std::uint32_t shard) const {
+  const std::lock_guard lock(impl_->mutex);
+  const auto done = impl_->done.find(shard);
+  if (done == impl_->done.end()) return 0;
+  return done->second.lasting.records + done->second.expiring.records;
+}
+
+Status BackupWriter::DropShard(std::uint32_t shard) {
+  {
+    const std::lock_guard lock(impl_->mutex);
+    impl_->done.erase(shard);
+  }
+  return impl_->files->RemoveTree(backup::ShardDirectory(impl_->options.directory, shard));
 }
 
 Result<BackupManifest> BackupWriter::Finish() { return FinishPartial({}); }

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "decree/result.h"
+#include "kv/base/file_checksum.h"
 
 namespace rocksdb {
 class DB;
@@ -18,21 +19,6 @@ class FileChecksumGenFactory;
 namespace decree::store {
 
 std::shared_ptr<rocksdb::FileChecksumGenFactory> WholeFileChecksums();  // XXH3-64
-
-// The same of bytes that come one after the other.
-class FileChecksum {
- public:
-  FileChecksum();
-  FileChecksum(FileChecksum&&) noexcept;
-  FileChecksum& operator=(FileChecksum&&) noexcept;
-  ~FileChecksum();
-  void Add(std::string_view bytes);
-  std::string Get() const;  // 8 bytes, big endian
-
- private:
-  struct State;
-  std::unique_ptr<State> state_;
-};
 
 // File name -> checksum, of the live tables and blob files, as the manifest has them.
 using FileChecksums = std::map<std::string, std::string>;

@@ -123,6 +123,7 @@ struct BackupOptions {    // where a backup goes, and of what it is
   std::uint32_t shards = 0;
   // Of each shard, by id, once any has split. Together they must have every hash exactly once.
   std::vector<BackupRange> ranges = {};
+  std::uint64_t begun_ms = 0;  // for the manifest, when an earlier backup is copied; 0: now
 };
 
 // Makes a backup. Nobody takes it for one before Finish; what an interrupted one has got is used
@@ -141,6 +142,8 @@ class BackupWriter {
   // what was read stays. kCorruption: what came is damaged. kConflict: the shard has split.
   Status CopyShard(std::uint32_t shard, const BackupSource& source);
   std::uint64_t SlotOf(std::uint32_t shard) const;  // as it was copied last; 0: it was not
+  std::uint64_t RecordsOf(std::uint32_t shard) const;  // likewise
+  Status DropShard(std::uint32_t shard);  // removes its files, as if it had never been copied
   // Once every shard was copied: from now on it is a backup.
   Result<BackupManifest> Finish();
   // The same, once every shard but the missing ones was copied. With gaps it is a partial backup.

@@ -3,7 +3,7 @@
 
 #include <atomic>
 
-#include "client/bulk/backup_run.h"
+#include "client/bulk/backup.h"
 #include "client/cli/temp_dir.h"
 #include "client/src/transport/node_calls.h"
 #include "tests/client/fake_server.h"
@@ -73,9 +73,7 @@ TEST_F(SlowBackupTest, ABackupWithoutAFenceKeepsItsFilesOpen) {
   ClientOptions options;
   options.endpoints = {server_.address()};
   const Client db = Client::Connect(options).value();
-  const auto writer =
-      BackupWriter::Begin({.directory = directory->path() + "/backup", .shards = 1});
-  EXPECT_FALSE(BackupRun({}, calls_, db, **writer, ShardRanges(1)).Run(nullptr));
+  EXPECT_FALSE(BackUp({{.directory = directory->path() + "/backup"}}, calls_, db));
   EXPECT_EQ(touched_id_, 7U);
 }
 
