@@ -1,56 +1,40 @@
 #include "server/embedded/node_backup.h"
 
+#include <algorithm>
+#include <filesystem>
 #include <functional>
 #include <future>
+#include <optional>
 #include <thread>
 #include <utility>
 
 #include "client/bulk/backup.h"
+#include "client/bulk/location/fetch.h"
+#include "client/bulk/location/location_backup.h"
+#include "client/bulk/prefix_restore.h"
 #include "client/bulk/restore.h"
 #include "client/bulk/shard_gaps.h"
-#include "decree/detail/answer_once.h"
 #include "kv/base/process_exit.h"
+#include "server/embedded/node_access.h"
 
 namespace decree {
 namespace {
 
-constexpr std::chrono::milliseconds kBulkTimeout{10'000};
 constexpr std::chrono::milliseconds kFailureCheckInterval{200};
-
-class LocalNodeCaller final : public client::NodeCaller {
- public:
-  explicit LocalNodeCaller(NodeGate& gate) : gate_(gate) {}
-
-  std::future<RpcResponse> Start(NodeId node, RpcRequest request) override {
-    const auto answer = std::make_shared<std::promise<RpcResponse>>();
-    std::future<RpcResponse> future = answer->get_future();
-    const auto once = std::make_shared<detail::AnswerOnce<RpcResponse>>(
-        [answer](RpcResponse response) { answer->set_value(std::move(response)); },
-        [] { return RpcResponse{Errc::kUnavailable, "the node has stopped"}; });
-    gate_.Enter([&](const NodeGate::Access& access) {
-      access.call(node, std::move(request),
-                  [once](RpcResponse response) { once->Answer(std::move(response)); });
-    });
-    return future;
-  }
-
- private:
-  NodeGate& gate_;
-};
 
 // A node that fails answers its pending calls only when it is destroyed. So the job waits for them
 // on a thread of its own, which is then left behind. It must own all that it uses.
-Status RunUnlessNodeFails(const std::shared_ptr<NodeGate>& gate, const std::string& directory,
-                          std::function<Status(Client&)> job) {
-  if (directory.empty()) return Error(Errc::kInvalidArgument, "the path of the backup is empty");
+template <class T>
+Result<T> RunUnlessNodeFails(const std::shared_ptr<NodeGate>& gate,
+                             std::function<Result<T>(Client&)> job) {
   Client db(MakeLocalBackend(gate), kBulkTimeout);
   // As every blocking call, this fails after Stop, after a fork and inside a completion handler.
   if (const auto shards = db.ShardCount(); !shards) return shards.error();
-  std::packaged_task<Status()> task([db = std::move(db), job = std::move(job)]() mutable {
+  std::packaged_task<Result<T>()> task([db = std::move(db), job = std::move(job)]() mutable {
     const PausableScope pausable(PausableScope::Work::kMaintenance);
     return job(db);
   });
-  std::future<Status> ended = task.get_future();
+  std::future<Result<T>> ended = task.get_future();
   std::thread thread = StartThread(std::move(task));
   while (ended.wait_for(kFailureCheckInterval) != std::future_status::ready) {
     if (!gate->failed() && !HasMaintenanceEnded()) continue;
@@ -62,31 +46,111 @@ Status RunUnlessNodeFails(const std::shared_ptr<NodeGate>& gate, const std::stri
   return ended.get();
 }
 
+// Nothing for a directory. A backup that an earlier release wrote under a name that looks remote
+// can still be read.
+Result<std::optional<objects::Location>> LocationOf(const std::string& target, bool reads) {
+  if (target.empty()) return Error(Errc::kInvalidArgument, "the path of the backup is empty");
+  const objects::TargetKind kind = objects::ClassifyTarget(target);
+  if (kind == objects::TargetKind::kLocation) {
+    Result<objects::Location> location = objects::Location::Parse(target);
+    if (!location) return location.error();
+    return std::optional(*std::move(location));
+  }
+  std::error_code missing;
+  if (kind != objects::TargetKind::kRemote ||
+      (reads && std::filesystem::is_directory(target, missing))) {
+    return std::optional<objects::Location>();
+  }
+  return objects::RefuseRemoteTarget(target);
+}
+
+Status CheckRestoreOptions(const RestoreOptions& options, bool from_location) {
+  const auto bad = [](const char* what) { return Error(Errc::kInvalidArgument, what); };
+  if (options.at && !from_location) return bad("`at` needs the URL of a location, not a directory");
+  if (options.overwrite && !options.prefix) return bad("`overwrite` needs `prefix`");
+  return {};
+}
+
+Status CheckTarget(const RestoreOptions& options, const Client& db) {
+  return options.prefix ? Status() : bulk::CheckRestoreTarget({options.resume, kBulkTimeout}, db);
+}
+
+Result<RestoreSummary> RestoreBackup(const Backup& backup, std::uint64_t time_ms,
+                                     const RestoreOptions& options, Client& db) {
+  const Result<bulk::RestoreReport> done =
+      options.prefix
+          ? bulk::RestorePrefix({*options.prefix, options.overwrite, kBulkTimeout}, backup, db)
+          : bulk::Restore({options.resume, kBulkTimeout}, backup, db);
+  if (!done) return done.error();
+  const std::chrono::system_clock::time_point time{std::chrono::milliseconds(time_ms)};
+  return RestoreSummary{time, done->records, done->skipped, done->expired};
+}
+
+Result<RestoreSummary> RestoreFromDirectory(const std::string& directory,
+                                            const RestoreOptions& options, Client& db) {
+  const Result<Backup> backup = Backup::OpenPartial(directory);
+  if (!backup) return backup.error();
+  const ShardGaps gaps = backup->manifest().GapsById();
+  if (!gaps.empty() && !options.accept_loss) {
+    return Error(Errc::kPreconditionFailed,
+                 directory + " is a partial backup: " + bulk::DescribeGaps(gaps) +
+                     "; set accept_loss to restore what it holds");
+  }
+  if (const Status target = CheckTarget(options, db); !target) return target.error();
+  return RestoreBackup(*backup, backup->manifest().begun_ms, options, db);
+}
+
+Result<RestoreSummary> RestoreFromLocation(const objects::Location& location,
+                                           const RestoreOptions& options, Client& db) {
+  std::optional<std::uint64_t> at_ms;
+  if (options.at) {
+    const auto at = std::chrono::floor<std::chrono::milliseconds>(options.at->time_since_epoch());
+    at_ms = static_cast<std::uint64_t>(std::max<std::int64_t>(at.count(), 0));
+  }
+  const auto repository = bulk::Repository::Open(location, objects::Access::kRead);
+  if (!repository) return repository.error();
+  const Result<bulk::BackupIndex> index = repository->Choose(at_ms);
+  if (!index) return index.error();
+  if (const Status target = CheckTarget(options, db); !target) return target.error();
+  const auto fetched = bulk::FetchToScratch(*repository, *index, options.scratch);
+  if (!fetched) return fetched.error();
+  return RestoreBackup(fetched->backup, index->id.time_ms, options, db);
+}
+
 }  // namespace
 
-Status BackUpNode(const std::shared_ptr<NodeGate>& gate, const std::string& directory) {
-  return RunUnlessNodeFails(gate, directory, [gate, directory](Client& db) -> Status {
+Status BackUpNode(const std::shared_ptr<NodeGate>& gate, const std::string& target,
+                  NodeBackupOptions options) {
+  const auto location = LocationOf(target, false);
+  if (!location) return location.error();
+  if (options.take_over && !*location) {
+    return Error(Errc::kInvalidArgument, "`take_over` needs the URL of a location");
+  }
+  return RunUnlessNodeFails<void>(gate, [=, location = *location](Client& db) -> Status {
     LocalNodeCaller calls(*gate);
-    const auto done = bulk::BackUp({.options = {directory}, .timeout = kBulkTimeout}, calls, db);
+    if (!location) {
+      const bulk::BackupRequest request{.options = {.directory = target, .full = options.full},
+                                        .timeout = kBulkTimeout};
+      const auto done = bulk::BackUp(request, calls, db);
+      return done ? Status() : done.error();
+    }
+    const auto repository = bulk::Repository::Open(*location, objects::Access::kCreate);
+    if (!repository) return repository.error();
+    const auto done = bulk::BackUpToLocation(
+        *repository, {options.full, options.take_over, kBulkTimeout}, calls, db);
     return done ? Status() : done.error();
   });
 }
 
-Status RestoreNode(const std::shared_ptr<NodeGate>& gate, const std::string& directory,
-                   RestoreOptions options) {
-  return RunUnlessNodeFails(gate, directory, [directory, options](Client& db) -> Status {
-    const Result<Backup> backup = Backup::OpenPartial(directory);
-    if (!backup) return backup.error();
-    const ShardGaps gaps = backup->manifest().GapsById();
-    if (!gaps.empty() && !options.accept_loss) {
-      return Error(Errc::kPreconditionFailed,
-                   directory + " is a partial backup: " + bulk::DescribeGaps(gaps) +
-                       "; set accept_loss to restore what it holds");
-    }
-    const bulk::RestoreRequest request{options.resume, kBulkTimeout};
-    if (Status target = bulk::CheckRestoreTarget(request, db); !target) return target;
-    const auto done = bulk::Restore(request, *backup, db);
-    return done ? Status() : done.error();
+Result<RestoreSummary> RestoreNode(const std::shared_ptr<NodeGate>& gate, const std::string& source,
+                                   const RestoreOptions& options) {
+  const auto location = LocationOf(source, true);
+  if (!location) return location.error();
+  const Status valid = CheckRestoreOptions(options, location->has_value());
+  if (!valid) return valid.error();
+  return RunUnlessNodeFails<RestoreSummary>(gate, [=, location = *location](Client& db) {
+    return location ? RestoreFromLocation(*location, options, db)
+                    : RestoreFromDirectory(source, options, db);
   });
 }
 

@@ -9,8 +9,10 @@
 
 namespace decree {
 
-Status BackUpNode(const std::shared_ptr<NodeGate>& gate, const std::string& directory);
-Status RestoreNode(const std::shared_ptr<NodeGate>& gate, const std::string& directory,
-                   RestoreOptions options);
+// `target` and `source` are directories, or URLs of locations.
+Status BackUpNode(const std::shared_ptr<NodeGate>& gate, const std::string& target,
+                  NodeBackupOptions options);
+Result<RestoreSummary> RestoreNode(const std::shared_ptr<NodeGate>& gate, const std::string& source,
+                                   const RestoreOptions& options);
 
 }  // namespace decree

@@ -5,6 +5,7 @@
 #include "decree/node.h"
 #include "kv/base/process_exit.h"
 #include "server/embedded/local_backend.h"
+#include "server/embedded/node_access.h"
 #include "server/embedded/node_admin.h"
 #include "server/embedded/node_backup.h"
 #include "server/embedded/offline_salvage.h"
@@ -116,6 +117,7 @@ struct Node::Impl {
   std::unique_ptr<net::Server> server;
   std::shared_ptr<NodeGate> gate;
   const std::uint32_t id;
+  std::string first_dir;
   bool stopped = false;
 
   Impl(std::unique_ptr<OpenStore> counted, std::unique_ptr<net::Server> opened,
@@ -124,21 +126,7 @@ struct Node::Impl {
         server(std::move(opened)),
         gate(std::move(shut)),
         id(server->core().id().value) {
-    NodeGate::Access access;
-    for (std::size_t i = 0; i < server->workers(); ++i) {
-      access.workers.push_back(&server->executor(i));
-    }
-    net::Server* const raw = server.get();
-    access.router = [raw](std::size_t worker) -> Router& { return raw->core().router(worker); };
-    access.admin = [raw](AdminRequest request, Duration timeout,
-                         std::function<void(AdminResponse)> done) {
-      raw->core().Admin(std::move(request), timeout, std::move(done));
-    };
-    access.call = [raw](NodeId node, RpcRequest request, RpcReply reply) {
-      raw->core().Call(node, std::move(request), std::move(reply));
-    };
-    access.reader = std::make_shared<node::DirectReader>(raw->core().reader());
-    gate->Open(std::move(access));
+    gate->Open(AccessTo(*server));
   }
 };
 
@@ -176,11 +164,14 @@ Result<std::unique_ptr<Node>> Node::Open(NodeOptions options) {
       if (!counted->left_running()) log(level, line);
     };
   }
+  const std::string first_dir = options.dirs.front();
   auto server = net::Server::Open(ToServerOptions(std::move(options)));
   if (!server) return server.error();
   OpenStore::OnDatabasesOpened();
-  return std::unique_ptr<Node>(
+  std::unique_ptr<Node> node(
       new Node(std::make_unique<Impl>(std::move(store), std::move(*server), std::move(gate))));
+  node->impl_->first_dir = first_dir;
+  return node;
 }
 
 Result<RecoveryReport> Node::Recover(const std::vector<std::string>& dirs, RecoverOptions options) {
@@ -214,9 +205,20 @@ Status Node::WaitReady(std::chrono::milliseconds timeout) {
   return WaitForLeaders(client(), timeout);
 }
 
-Status Node::Backup(const std::string& directory) { return BackUpNode(impl_->gate, directory); }
+Status Node::Backup(const std::string& directory) { return BackupWithOptions(directory, {}); }
+
+Status Node::BackupWithOptions(const std::string& directory, NodeBackupOptions options) {
+  return BackUpNode(impl_->gate, directory, options);
+}
 
 Status Node::Restore(const std::string& directory, RestoreOptions options) {
+  const Result<RestoreSummary> done = RestoreAndReport(directory, std::move(options));
+  return done ? Status() : done.error();
+}
+
+Result<RestoreSummary> Node::RestoreAndReport(const std::string& directory,
+                                              RestoreOptions options) {
+  if (options.scratch.empty()) options.scratch = impl_->first_dir;
   return RestoreNode(impl_->gate, directory, options);
 }
 

@@ -26,7 +26,8 @@ class PruneRun {
 
  private:
   bool IsOld(std::uint64_t stored_ms) const { return Elapsed(stored_ms, now_ms_) >= kPruneDelay; }
-  std::vector<bool> FindExpired(const std::vector<ListedBackup>& backups) const;
+  std::uint64_t RetentionEndMs(const std::vector<ListedBackup>& backups) const;
+  Status PlanIndexes(const std::vector<ListedBackup>& backups, const PackListing& packs);
   Result<bool> Keep(const ListedBackup& backup, const PackListing& packs);
   Status DeleteAll(const std::vector<std::string>& names) const;
 
@@ -40,22 +41,14 @@ class PruneRun {
   PruneReport report_;
 };
 
-std::vector<bool> PruneRun::FindExpired(const std::vector<ListedBackup>& backups) const {
-  std::uint64_t end_ms = now_ms_;
+// The time from which the retention counts back.
+std::uint64_t PruneRun::RetentionEndMs(const std::vector<ListedBackup>& backups) const {
   const auto old = std::ranges::find_if(
       backups, [this](const ListedBackup& backup) { return IsOld(backup.stored_ms); });
-  if (retention_.unattended && old != backups.end() && !DECREE_BUG(PRUNE_FOLLOWS_CLOCK_JUMP)) {
-    end_ms = std::min(end_ms, old->id.time_ms + static_cast<std::uint64_t>(kPruneDelay.count()));
+  if (!retention_.unattended || old == backups.end() || DECREE_BUG(PRUNE_FOLLOWS_CLOCK_JUMP)) {
+    return now_ms_;
   }
-  constexpr std::uint64_t kDayMs = 86'400'000;
-  std::set<std::pair<std::uint64_t, std::uint64_t>> days;  // of clusters
-  std::vector<bool> expired;
-  for (const ListedBackup& backup : backups) {
-    const bool last_of_day = days.emplace(backup.id.cluster, backup.id.time_ms / kDayMs).second;
-    const std::chrono::milliseconds age = Elapsed(backup.id.time_ms, end_ms);
-    expired.push_back(age > retention_.keep_all && (!last_of_day || age > retention_.keep));
-  }
-  return expired;
+  return std::min(now_ms_, old->id.time_ms + static_cast<std::uint64_t>(kPruneDelay.count()));
 }
 
 // Returns whether the backup is intact.
@@ -75,8 +68,35 @@ Result<bool> PruneRun::Keep(const ListedBackup& backup, const PackListing& packs
     }
   }
   const Status whole = CheckPacks(*index, packs);
-  if (!whole) report_.problems.push_back(whole.error());
-  return static_cast<bool>(whole);
+  if (whole) return true;
+  report_.problems.emplace_back(Errc::kCorruption, whole.error().detail() + ", so " +
+                                                       backup.id.Name() + " cannot be restored");
+  return false;
+}
+
+// A damaged backup takes the place of no other, neither as a successor nor as that of its day.
+Status PruneRun::PlanIndexes(const std::vector<ListedBackup>& backups, const PackListing& packs) {
+  constexpr std::uint64_t kDayMs = 86'400'000;
+  const std::uint64_t end_ms = RetentionEndMs(backups);
+  std::set<std::pair<std::uint64_t, std::uint64_t>> covered_days;  // with their clusters
+  bool superseded = false;
+  for (const ListedBackup& backup : backups) {
+    const std::pair day(backup.id.cluster, backup.id.time_ms / kDayMs);
+    const std::chrono::milliseconds age = Elapsed(backup.id.time_ms, end_ms);
+    const bool expired =
+        age > retention_.keep_all && (age > retention_.keep || covered_days.contains(day));
+    if (expired && superseded) {
+      obsolete_indexes_.push_back(backup.id.Name());
+      report_.deleted_bytes += backup.index_bytes;
+      continue;
+    }
+    const Result<bool> intact = Keep(backup, packs);
+    if (!intact) return intact.error();
+    if (!*intact && !DECREE_BUG(PRUNE_TRUSTS_DAMAGED_SUCCESSOR)) continue;
+    covered_days.insert(day);
+    superseded |= IsOld(backup.stored_ms) || DECREE_BUG(PRUNE_TAKES_BASE);
+  }
+  return {};
 }
 
 // The packs are listed after the indexes, so that those of each listed index are there.
@@ -89,20 +109,7 @@ Status PruneRun::Plan() {
     all_indexes_read_ = false;
     report_.problems.emplace_back(Errc::kCorruption, name + " is not a backup index; remove it");
   }
-  const std::vector<bool> expired = FindExpired(listing->backups);
-  bool superseded = false;
-  for (std::size_t i = 0; i < expired.size(); ++i) {
-    const ListedBackup& backup = listing->backups[i];
-    if (expired[i] && superseded) {
-      obsolete_indexes_.push_back(backup.id.Name());
-      report_.deleted_bytes += backup.index_bytes;
-      continue;
-    }
-    const Result<bool> intact = Keep(backup, *packs);
-    if (!intact) return intact.error();
-    superseded |= (*intact || DECREE_BUG(PRUNE_TRUSTS_DAMAGED_SUCCESSOR)) &&
-                  (IsOld(backup.stored_ms) || DECREE_BUG(PRUNE_TAKES_BASE));
-  }
+  if (Status planned = PlanIndexes(listing->backups, *packs); !planned) return planned;
   if (!all_indexes_read_ && !DECREE_BUG(PRUNE_SKIPS_UNREADABLE_INDEX)) return {};
   for (const auto& [id, pack] : *packs) {
     const bool old = IsOld(pack.stored_ms) || DECREE_BUG(PRUNE_TAKES_YOUNG_PACK);

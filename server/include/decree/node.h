@@ -128,12 +128,47 @@ struct NodeOptions {  // only `dirs` is needed
   // False: Open creates no directory and no store. It returns kNotFound if one of `dirs` is
   // missing, or if none of them holds a store.
   bool create_if_missing = true;
+
+  // Scheduled backups, which the placement leader makes; use the same values on every node. The
+  // location is s3://BUCKET/PATH or file:///PATH (docs/scheduled-backups.md). Empty: none. Open
+  // reads the AWS_ environment variables.
+  std::string backup_to{};
+  std::chrono::milliseconds backup_every = std::chrono::minutes(5);
+  // Every backup is kept for so long, which is at least a day.
+  std::chrono::milliseconds backup_keep_all = std::chrono::days(1);
+  std::chrono::milliseconds backup_keep = std::chrono::days(30);  // and one a day for so long
+  // If `backup_to` holds only other clusters' backups, Open restores the newest before it returns.
+  // It fails if that is impossible, or if the location is unreachable for `join_timeout`. Once an
+  // Open has succeeded, later ones do not look at the location.
+  bool restore_if_new = false;
+};
+
+// Options of Node::BackupWithOptions.
+struct NodeBackupOptions {
+  bool full = false;       // share no files with an earlier backup
+  bool take_over = false;  // of a location whose newest backup is another cluster's
 };
 
 // Options of Node::Restore.
 struct RestoreOptions {
   bool resume = false;       // continue an interrupted restore of the same backup
   bool accept_loss = false;  // restore a partial backup, which may lack acknowledged writes
+  // For a location: use its newest backup that is not from after this time. Unset: its newest.
+  std::optional<std::chrono::system_clock::time_point> at{};
+  // Restore only the keys with this prefix, into a store that may be in use. That deletes nothing,
+  // and is not atomic.
+  std::optional<std::string> prefix{};
+  bool overwrite = false;  // with `prefix`: replace existing keys instead of keeping them
+  // For a location: where its backup is fetched to. Empty: the node's first data directory.
+  std::string scratch{};
+};
+
+// What Node::RestoreAndReport has done.
+struct RestoreSummary {
+  std::chrono::system_clock::time_point time{};  // of the backup; for a directory, its start
+  std::uint64_t records = 0;                     // restored
+  std::uint64_t skipped = 0;                     // with `prefix`, because their keys exist
+  std::uint64_t expired = 0;                     // since the backup, and so not restored
 };
 
 // Options of Node::Recover.
@@ -187,11 +222,16 @@ class Node {
   Status WaitReady(std::chrono::milliseconds timeout);
 
   // Backs up the whole cluster while it serves, as `decree backup` does. The directory must be new,
-  // or that of an interrupted backup to resume; otherwise kPreconditionFailed.
+  // or that of an interrupted backup to resume; otherwise kPreconditionFailed. It may also be the
+  // URL of a location. kWrongCluster: the newest backup there is another cluster's.
   Status Backup(const std::string& directory);
-  // Verifies a backup and restores it, as `decree restore` does. Nothing else may write meanwhile.
-  // kPreconditionFailed: the cluster is not empty, another restore runs, or the backup is partial.
+  Status BackupWithOptions(const std::string& directory, NodeBackupOptions options);
+  // Verifies a backup and restores it, as `decree restore` does, from a directory or the URL of a
+  // location. Without `prefix`, nothing else may write meanwhile. kPreconditionFailed: the cluster
+  // is not empty, another restore runs, or the backup is partial. kNotFound: there is no such
+  // backup. kUnauthorized: the credentials or the key file are wrong.
   Status Restore(const std::string& directory, RestoreOptions options = {});
+  Result<RestoreSummary> RestoreAndReport(const std::string& directory, RestoreOptions options = {});
 
   // This node's number in its cluster, from 1.
   std::uint32_t id() const;
