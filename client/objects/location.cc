@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "client/objects/directory_store.h"
+#include "client/objects/s3/s3_store.h"
 #include "client/objects/s3/settings.h"
 #include "kv/base/url.h"
 #include "kv/base/utf8.h"
@@ -150,7 +151,7 @@ const std::string& Location::name() const { return parts_->name; }
 const std::string& Location::key_file() const { return parts_->key_file; }
 
 Result<std::shared_ptr<ObjectStore>> Location::Open(Access access) const {
-  if (parts_->s3) return Error(Errc::kImpossible, "this build has no S3 client");
+  if (parts_->s3) return OpenS3Store(*parts_->s3);
   return OpenDirectoryStore(parts_->directory, access);
 }
 

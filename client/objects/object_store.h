@@ -32,6 +32,7 @@ class ObjectStore {
   virtual Result<std::string> Get(const std::string& name, std::uint64_t offset,
                                   std::size_t length) = 0;
   // All objects whose names begin with `prefix`, sorted. The prefix has a folder, as in "index/".
+  // What lies in folders below that one is left out.
   virtual Result<std::vector<ObjectInfo>> List(const std::string& prefix) = 0;
   // Durable after success. A missing object is no error.
   virtual Status Delete(const std::string& name) = 0;

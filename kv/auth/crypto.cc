@@ -1,5 +1,6 @@
 #include "kv/auth/crypto.h"
 
+#include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 #include <openssl/kdf.h>
@@ -16,6 +17,10 @@ namespace {
 
 using Cipher = std::unique_ptr<EVP_CIPHER_CTX, decltype(&EVP_CIPHER_CTX_free)>;
 
+// An exit handler of the program may still make a backup, so OpenSSL must not clean up before it.
+// Only the first use of OpenSSL decides that.
+void StartOpenSsl() { DECREE_CHECK(OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr) == 1); }
+
 const unsigned char* In(std::string_view bytes) {
   return reinterpret_cast<const unsigned char*>(bytes.data());
 }
@@ -27,6 +32,7 @@ int SizeOf(std::string_view bytes) {
 }
 
 Cipher StartGcm(std::string_view key, std::uint64_t nonce, bool encrypt) {
+  StartOpenSsl();
   DECREE_CHECK(key.size() == kKeyBytes);
   std::array<unsigned char, 12> iv{};
   for (std::size_t i = iv.size(); nonce != 0; nonce >>= 8) {
@@ -42,6 +48,7 @@ Cipher StartGcm(std::string_view key, std::uint64_t nonce, bool encrypt) {
 }  // namespace
 
 std::string Sha256(std::string_view bytes) {
+  StartOpenSsl();
   std::string hash(kKeyBytes, '\0');
   DECREE_CHECK(EVP_Digest(bytes.data(), bytes.size(), Out(hash), nullptr, EVP_sha256(), nullptr) ==
                1);
@@ -49,6 +56,7 @@ std::string Sha256(std::string_view bytes) {
 }
 
 std::string HmacSha256(std::string_view key, std::string_view bytes) {
+  StartOpenSsl();
   std::string hash(kKeyBytes, '\0');
   DECREE_CHECK(HMAC(EVP_sha256(), key.data(), SizeOf(key), In(bytes), bytes.size(), Out(hash),
                     nullptr) != nullptr);
@@ -56,12 +64,14 @@ std::string HmacSha256(std::string_view key, std::string_view bytes) {
 }
 
 std::string RandomBytes(std::size_t count) {
+  StartOpenSsl();
   std::string bytes(count, '\0');
   DECREE_CHECK(RAND_bytes(Out(bytes), SizeOf(bytes)) == 1);
   return bytes;
 }
 
 std::string DeriveKey(std::string_view key, std::string_view purpose) {
+  StartOpenSsl();
   const std::unique_ptr<EVP_PKEY_CTX, decltype(&EVP_PKEY_CTX_free)> hkdf(
       EVP_PKEY_CTX_new_id(EVP_PKEY_HKDF, nullptr), EVP_PKEY_CTX_free);
   DECREE_CHECK(hkdf != nullptr && EVP_PKEY_derive_init(hkdf.get()) == 1);

@@ -116,7 +116,7 @@ Status ReadFileSettings(S3Settings& settings) {
   }
   const Result<std::string> credentials = AbsolutePath(file);
   if (!credentials) return credentials.error();
-  const Result<std::string> ca = AbsolutePath(Variable("AWS_CA_BUNDLE"));
+  const Result<std::string> ca = AbsolutePath(Choose({}, {"AWS_CA_BUNDLE", "SSL_CERT_FILE"}).value);
   if (!ca) return ca.error();
   settings.credentials.file = *credentials;
   settings.ca_file = *ca;

@@ -20,6 +20,7 @@ struct Credentials {
   std::string access_key;
   std::string secret_key;
   std::string session_token;  // may be empty
+  bool operator==(const Credentials&) const = default;
 };
 
 struct CredentialSources {
