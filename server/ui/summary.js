@@ -66,7 +66,22 @@ function alarmWarning({alarms}) {
   return `Alarm${about}: ${displayText(alarms[0], 'reason')}${more}.`;
 }
 
+function restoreWarning({nodes_awaiting_restore: nodes = []}) {
+  if (nodes.length === 0) return null;
+  return `Waiting for --restore-if-new, and serving no data: node ${nodes.join(', node ')}.`;
+}
+
+// The age is by the cluster's clock, as the browser's may differ.
+function backupLine({backup, time}) {
+  if (!backup) return '';
+  const age = backup.time === null ? 'none known' :
+    `${duration(Math.max(1, Math.round((time - backup.time) / 1000)))} ago`;
+  const error = backup.error ? ` The last attempt failed: ${backup.error}` : '';
+  return `Last backup: ${age}, in ${backup.location}.${error}`;
+}
+
 const warningsOf = (facts) => [
+  restoreWarning(facts.cluster),
   repairWarning(facts.cluster), replicaWarning(facts), alarmWarning(facts.cluster),
   facts.cluster.repair === 'off' && 'Automatic repair is off: lost replicas are not replaced.',
 ].filter(Boolean);
@@ -94,6 +109,8 @@ export function showSummary(facts) {
   if (facts.moves && awaitsSplitReports(facts)) return;
   const shown = facts.trouble ? figures(facts).map(unknown) : figures(facts);
   list(find('#summary dl'), shown, (figure) => figure.name, create, update);
+  say(find('#backup'), facts.trouble ? '' : backupLine(facts.cluster));
+  mark(find('#backup'), 'data-state', facts.cluster.backup?.error ? 'warn' : null);
   list(find('#warnings'), facts.trouble ? [] : warningsOf(facts), (_, i) => i,
        () => ({element: make('li', {class: 'warning'})}), (row, text) => say(row.element, text));
 }

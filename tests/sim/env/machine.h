@@ -101,6 +101,7 @@ class Machine {
   SimDisk& disk(std::size_t i) { return *slots_[i].disk; }
   store::Disk& open_disk(std::size_t i) { return *slots_[i].open; }
   DiskTimes& disk_times() { return options_.disk_times; }
+  node::NodeConfig& config() { return options_.config; }  // of the next life
 
   void Boot();
   void KeepOff(bool off) { keep_off_ = off; }  // Boot does nothing then
