@@ -100,12 +100,14 @@ std::uint64_t FileReserve::WantedFileBytes() const {
   return std::min(target, std::max({essential, Excess(available, base / 2), held_bytes_.load()}));
 }
 
+// Only an allocation ends a denial, so that proof is due whatever size the file has.
 bool FileReserve::ClaimResize() {
   const std::uint64_t wanted = WantedFileBytes();
   const std::uint64_t held = held_bytes_;
   const std::uint64_t tolerance = std::min(base_bytes_.load(), held) / 4;
   const bool differs = Excess(wanted, held) + Excess(held, wanted) > tolerance;
-  return differs && !resize_claimed_.exchange(true);
+  const bool proof_due = wanted > target_bytes_;
+  return (differs || proof_due) && !resize_claimed_.exchange(true);
 }
 
 void FileReserve::Resize() {

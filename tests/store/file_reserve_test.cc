@@ -96,5 +96,20 @@ TEST_F(FileReserveTest, AQuotaIsLackOfSpaceUntilAnAllocationSucceeds) {
   EXPECT_EQ(Held(), 8 * kMiB);
 }
 
+// At some of these sizes, the file already has about the size that proves that there is room.
+TEST_F(FileReserveTest, FreeSpaceCountsAgainAfterADeniedWriteHoweverMuchWasDeleted) {
+  constexpr std::uint64_t kReplicaBytes = 11 * kMiB;
+  for (std::uint64_t left = 0; left <= kReplicaBytes; left += kMiB) {
+    SCOPED_TRACE(std::to_string(left / kMiB) + " MiB are left");
+    ASSERT_EQ(WithFree(2048 * kMiB, {.largest_replica_bytes = kReplicaBytes}),
+              SpacePressure::kNone);
+    ASSERT_TRUE(reserve_->Release(1000, ReserveUse::kTables));
+    ASSERT_EQ(WithFree(0, {.largest_replica_bytes = kReplicaBytes}), SpacePressure::kFull);
+    EXPECT_EQ(WithFree(2048 * kMiB, {.largest_replica_bytes = left}), SpacePressure::kNone);
+    EXPECT_EQ(Held(), 8 * kMiB + left);
+    EXPECT_FALSE(reserve_->ClaimResize());
+  }
+}
+
 }  // namespace
 }  // namespace decree::store
