@@ -181,7 +181,7 @@ class Minio(S3Server):
 class FaultyS3(S3Server):
     """One bucket in memory. It checks no signature. Set `fault` at any time:
 
-    "hang"         reads requests, and answers none until the fault changes
+    "hang"         reads requests, and answers none until the fault or `affects` changes
     "refuse"       closes each connection without an answer
     "busy"         answers 503
     "deny"         answers 403, and quotes the credentials
@@ -256,13 +256,12 @@ class _FaultyHandler(http.server.BaseHTTPRequestHandler):
         query = dict(parse_qsl(query))
         method, name = (self.command, name) if name else ("LIST", query.get("prefix", ""))
         store.requests.append((method, name))
-        affected = store.affects(method, name)
-        if affected and store.fault == "hang":
+        if store.fault == "hang" and store.affects(method, name):
             with store.lock:
                 store.hanging += 1
-            while store.fault == "hang":
+            while store.fault == "hang" and store.affects(method, name):
                 time.sleep(0.02)
-        fault = store.fault if affected else None
+        fault = store.fault if store.affects(method, name) else None
         if fault == "refuse" or len(body) < size:
             self.close_connection = True
             with contextlib.suppress(OSError):

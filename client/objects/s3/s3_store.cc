@@ -113,8 +113,7 @@ class S3Store final : public ObjectStore {
   Status Put(const std::string& name, std::string_view bytes) override {
     if (Status agrees = CheckClock(); !agrees) return agrees;
     Call call = ObjectCall("PUT", "write", name, bytes);
-    // Amazon requires a checksum header under Object Lock. Some other stores refuse this one.
-    if (settings_.endpoint.host.find(".amazonaws.com") != std::string::npos) {
+    if (settings_.send_checksum) {
       call.request.headers["x-amz-checksum-sha256"] = ToBase64(call.request.body_sha256);
     }
     return NotFoundAsUnavailable(Run(call, ExpectNoContent));

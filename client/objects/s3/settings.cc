@@ -171,6 +171,8 @@ Result<S3Settings> MakeS3Settings(std::string_view bucket, std::string_view path
     return used.error();
   }
 
+  settings.send_checksum = settings.endpoint.host.find(".amazonaws.com") != std::string::npos;
+
   settings.credentials.variables = {Variable("AWS_ACCESS_KEY_ID"),
                                     Variable("AWS_SECRET_ACCESS_KEY"),
                                     Variable("AWS_SESSION_TOKEN")};

@@ -37,6 +37,8 @@ struct S3Settings {
   std::string region;
   std::string ca_file;  // absolute; empty: the system's
   CredentialSources credentials;
+  // Amazon requires a checksum header under Object Lock. Some other stores refuse one.
+  bool send_checksum = false;
 };
 
 // `path` is decoded and has no '/' at its ends. The environment fills in an empty `endpoint` or
