@@ -15,7 +15,9 @@ target_include_directories(decree_backup PUBLIC
 # decree::Node, the embeddable node.
 decree_library(decree_node
   SOURCES embedded/public_node.cc embedded/local_backend.cc embedded/open_stores.cc
-    embedded/node_admin.cc embedded/node_access.cc embedded/node_backup.cc
+    embedded/node_admin.cc embedded/node_access.cc
+  COLD embedded/node_backup.cc embedded/backup_host.cc embedded/backup_schedule.cc
+    embedded/backup_scheduler.cc embedded/startup_restore.cc
   DEPS decree_bulk decree_net decree_client Boost::json)
 target_include_directories(decree_node PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)

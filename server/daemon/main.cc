@@ -20,6 +20,7 @@
 #include "server/daemon/orphaned_locks.h"
 #include "server/daemon/recover.h"
 #include "server/daemon/service_notify.h"
+#include "server/embedded/backup_scheduler.h"
 #include "server/embedded/server.h"
 #include "server/net/address.h"
 
@@ -61,6 +62,7 @@ class Daemon {
   const LogSink log_;
   ServiceNotify notify_{::getenv};
   std::unique_ptr<net::Server> server_;
+  std::unique_ptr<BackupScheduler> backups_;
   std::optional<WorkersPulse> pulse_;
   std::shared_ptr<Readiness> readiness_ = std::make_shared<Readiness>();
 };
@@ -165,6 +167,7 @@ int Daemon::Serve() {
   for (const int signal : {SIGTERM, SIGINT}) ::signal(signal, [](int) { ::_exit(1); });
   const sigset_t set = OurSignals();
   ::pthread_sigmask(SIG_UNBLOCK, &set, nullptr);
+  backups_.reset();
   server_->Stop(code == 0 ? kGrace : Duration{0});
   server_.reset();
   Log(LogLevel::kInfo, "stopped");
@@ -217,6 +220,12 @@ bool Daemon::OnReady() {
     const Status begun = ReleaseOrphanedLocks(dir, *server_);
     if (!begun) Log(LogLevel::kError, "cannot release orphaned locks: " + begun.error().ToString());
   }
+  auto backups = BackupScheduler::Start(*server_, config_.server.backup, config_.server.dirs[0]);
+  if (!backups) {
+    Fail("cannot start backups", backups.error());
+    return false;
+  }
+  backups_ = *std::move(backups);
   if (!WritePortsFile()) return false;
   notify_.Ready(who);
   return true;

@@ -4,6 +4,7 @@
 
 #include "decree/node.h"
 #include "kv/base/process_exit.h"
+#include "server/embedded/backup_scheduler.h"
 #include "server/embedded/local_backend.h"
 #include "server/embedded/node_access.h"
 #include "server/embedded/node_admin.h"
@@ -59,6 +60,8 @@ net::ServerOptions ToServerOptions(NodeOptions options) {
   server.log = std::move(options.log);
   server.slow_request = options.slow_request;
   server.on_fatal = std::move(options.on_fatal);
+  server.backup = {std::move(options.backup_to), options.backup_every, options.backup_keep_all,
+                   options.backup_keep, options.restore_if_new};
   return server;
 }
 
@@ -118,6 +121,7 @@ struct Node::Impl {
   std::shared_ptr<NodeGate> gate;
   const std::uint32_t id;
   std::string first_dir;
+  std::unique_ptr<BackupScheduler> backups;  // may be null
   bool stopped = false;
 
   Impl(std::unique_ptr<OpenStore> counted, std::unique_ptr<net::Server> opened,
@@ -127,6 +131,15 @@ struct Node::Impl {
         gate(std::move(shut)),
         id(server->core().id().value) {
     gate->Open(AccessTo(*server));
+  }
+
+  // The program's own clients are not refused during a restore, so it must end before Open does.
+  Status StartBackups(const net::ServerOptions& options, std::chrono::milliseconds timeout) {
+    first_dir = options.dirs.front();
+    auto started = BackupScheduler::Start(*server, options.backup, first_dir);
+    if (!started) return started.error();
+    backups = *std::move(started);
+    return backups ? backups->AwaitRestore(*gate, timeout) : Status();
   }
 };
 
@@ -164,13 +177,16 @@ Result<std::unique_ptr<Node>> Node::Open(NodeOptions options) {
       if (!counted->left_running()) log(level, line);
     };
   }
-  const std::string first_dir = options.dirs.front();
-  auto server = net::Server::Open(ToServerOptions(std::move(options)));
+  const std::chrono::milliseconds join_timeout = options.join_timeout;
+  const net::ServerOptions settings = ToServerOptions(std::move(options));
+  auto server = net::Server::Open(settings);
   if (!server) return server.error();
   OpenStore::OnDatabasesOpened();
   std::unique_ptr<Node> node(
       new Node(std::make_unique<Impl>(std::move(store), std::move(*server), std::move(gate))));
-  node->impl_->first_dir = first_dir;
+  if (const Status started = node->impl_->StartBackups(settings, join_timeout); !started) {
+    return started.error();
+  }
   return node;
 }
 
@@ -280,6 +296,7 @@ void Node::Stop(std::chrono::milliseconds grace) {
   impl_->gate->RefuseCalls();
   if (!impl_->store->CanClose()) return impl_->store->LeaveRunning();
   ResumeForExitHandler();
+  impl_->backups.reset();
   impl_->server->Stop(grace);
   impl_->gate->Shut();
   impl_->server->Close();

@@ -1,0 +1,110 @@
+#include "server/embedded/backup_schedule.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "client/bulk/location/prune.h"
+#include "kv/base/interrupt.h"
+
+namespace decree {
+namespace {
+
+constexpr std::chrono::milliseconds kFirstBackupRetry = std::chrono::seconds(1);
+constexpr std::chrono::milliseconds kMaxBackupRetry = std::chrono::minutes(5);
+constexpr std::chrono::milliseconds kMinBackupPatience = std::chrono::seconds(5);
+constexpr std::chrono::milliseconds kPruneInterval = std::chrono::days(1);
+// A prune reads every index, so one that has found a problem is not repeated after each backup.
+constexpr std::chrono::milliseconds kMaxPruneRetry = std::chrono::hours(1);
+constexpr int kBackupsPerPruneRetry = 12;
+
+}  // namespace
+
+BackupSchedule::BackupSchedule(BackupHost& host, objects::Location location,
+                               BackupSettings settings)
+    : host_(host), location_(std::move(location)), settings_(std::move(settings)) {}
+
+std::chrono::milliseconds BackupSchedule::Step() {
+  const Clock::time_point started = Clock::now();
+  std::optional<bulk::Repository> repository;
+  std::chrono::milliseconds wait{0};
+  // The alarm comes two intervals after a backup was due, and should have a cause by then.
+  const std::chrono::milliseconds patience = std::max(2 * settings_.every, kMinBackupPatience);
+  const Status done = host_.ReportIfSlow(location_.name(), patience, [&]() -> Status {
+    auto opened = bulk::Repository::Open(location_, objects::Access::kCreate);
+    if (!opened) return opened.error();
+    const auto next = BackUpIfDue(repository.emplace(*std::move(opened)));
+    if (!next) return next.error();
+    wait = *next;
+    return {};
+  });
+  if (Interrupted()) return wait;
+  host_.Update([&done](node::BackupState& state) {
+    state.error = done ? "" : done.error().ToString();
+    state.failures += done ? 0 : 1;
+  });
+  if (done) {
+    retry_after_ = {};
+    if (own_last_ && own_last_started_ >= started) PruneIfDue(*repository);
+    return wait;
+  }
+  host_.Log(LogLevel::kWarn,
+            "the backup to " + location_.name() + " failed: " + done.error().ToString());
+  retry_after_ =
+      std::min({std::max(2 * retry_after_, kFirstBackupRetry), settings_.every, kMaxBackupRetry});
+  return std::chrono::ceil<std::chrono::milliseconds>(Clock::now() - started) + retry_after_;
+}
+
+Result<std::chrono::milliseconds> BackupSchedule::BackUpIfDue(const bulk::Repository& repository) {
+  const Clock::time_point started = Clock::now();
+  const Result<bulk::BackupListing> listing = repository.ListBackups();
+  if (!listing) return listing.error();
+  const std::vector<bulk::ListedBackup>& backups = listing->backups;
+  const auto own = std::ranges::find(backups, host_.cluster().value,
+                                     [](const auto& backup) { return backup.id.cluster; });
+  // A time in the future comes from a wrong clock. It must neither delay a backup nor hide an
+  // alarm.
+  const std::uint64_t now_ms = bulk::WallMsNow();
+  const bool known =
+      own != backups.end() && bulk::Elapsed(now_ms, own->id.time_ms) <= bulk::kMaxClockSkew;
+  host_.Update([&](node::BackupState& state) { state.time_ms = known ? own->id.time_ms : 0; });
+  if (known && own == backups.begin()) {
+    // Our own backup's age counts from its start, so that they begin at even intervals.
+    const std::chrono::milliseconds age =
+        own->id == own_last_
+            ? std::chrono::ceil<std::chrono::milliseconds>(started - own_last_started_)
+            : bulk::Elapsed(own->id.time_ms, now_ms);
+    if (age.count() >= 0 && age < settings_.every) return settings_.every - age;
+  }
+  const Result<bulk::LocationBackupReport> report = host_.BackUp(repository, false);
+  if (!report) return report.error();
+  own_last_ = report->index.id;
+  own_last_started_ = started;
+  // The prune raises the alarm if kept backups have lost packs.
+  if (!report->base_status) prune_at_ = Clock::time_point::min();
+  return settings_.every;
+}
+
+void BackupSchedule::PruneIfDue(const bulk::Repository& repository) {
+  if (Clock::now() < prune_at_) return;
+  const Result<bulk::PruneReport> report =
+      bulk::Prune(repository, {settings_.keep_all, settings_.keep, /*unattended=*/true});
+  if (Interrupted()) return;
+  const Status done = report ? report->status() : report.error();
+  host_.Update([&done](node::BackupState& state) {
+    state.prune_error = done ? "" : done.error().ToString();
+  });
+  const std::chrono::milliseconds retry =
+      std::min(kBackupsPerPruneRetry * std::min(settings_.every, kMaxPruneRetry), kMaxPruneRetry);
+  prune_at_ = Clock::now() + (done ? kPruneInterval : retry);
+  if (!done) {
+    host_.Log(LogLevel::kWarn,
+              "pruning " + location_.name() + " failed: " + done.error().ToString());
+  }
+  if (report && report->deleted_bytes > 0) {
+    host_.Log(LogLevel::kInfo, "pruned " + location_.name() + ": removed " +
+                                   std::to_string(report->deleted_backups) + " backups and " +
+                                   std::to_string(report->deleted_bytes) + " bytes");
+  }
+}
+
+}  // namespace decree
