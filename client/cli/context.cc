@@ -259,7 +259,8 @@ void DefineCli(CLI::App& app, Context& context) {
       ->check(CLI::IsMember({"table", "json", "plain"}));
   AddCommandGroup(app, context, "Data", {AddDataCommands, AddBatchCommand, AddWatchCommand});
   AddCommandGroup(app, context, "Import, export and backup",
-                  {AddImportCommand, AddExportCommand, AddBackupCommand, AddRestoreCommand});
+                  {AddImportCommand, AddExportCommand, AddBackupCommand, AddLocationCommands,
+                   AddRestoreCommand});
   AddCommandGroup(app, context, "Cluster",
                   {AddClusterCommands, AddDiskCommands, AddShardCommands, AddCheckCommand,
                    AddCompactCommand, AddSnapshotCommands, AddTokenCommand, AddUpgradeCommand});

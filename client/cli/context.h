@@ -133,6 +133,7 @@ void AddWatchCommand(CLI::App& app, Context& context);
 void AddImportCommand(CLI::App& app, Context& context);
 void AddExportCommand(CLI::App& app, Context& context);
 void AddBackupCommand(CLI::App& app, Context& context);  // backup, backup verify
+void AddLocationCommands(CLI::App& app, Context& context);  // backups
 void AddRestoreCommand(CLI::App& app, Context& context);
 void AddClusterCommands(CLI::App& app, Context& context);  // status, node
 void AddDiskCommands(CLI::App& app, Context& context);

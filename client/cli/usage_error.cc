@@ -59,13 +59,38 @@ std::string NearestOption(const CLI::App& command, const std::string& option) {
   return nearest.empty() ? nearest : "--" + nearest;
 }
 
+// A URL can hold a password or a token.
+std::string ShownArgument(const std::string& word) {
+  const std::size_t scheme_end = word.find("://");
+  const bool may_be_secret =
+      scheme_end != std::string::npos && word.find_first_of("@?", scheme_end) != std::string::npos;
+  return Excerpt(may_be_secret ? word.substr(0, scheme_end) + "://..." : word);
+}
+
+// "decree backup list URL" is meant as "decree backups list URL". Empty if there is no such
+// command.
+std::string PluralCommand(const CLI::App& program, const CLI::App& command) {
+  const CommandWords all = WordsOf(program);
+  const auto plural =
+      std::ranges::find(all.commands, command.get_name() + "s", &CommandWords::name);
+  if (plural == all.commands.end()) return {};
+  for (const CLI::Option* option : OwnOptions(command)) {
+    if (option->nonpositional() || option->count() == 0) continue;
+    const auto meant =
+        std::ranges::find(plural->commands, option->results().front(), &CommandWords::name);
+    if (meant != plural->commands.end()) return meant->path;
+  }
+  return {};
+}
+
 int UnexpectedArgument(const CommandWords& command, const std::string& word, Context& context) {
   const bool has_prefix = std::ranges::any_of(
       command.options, [](const OptionWords& option) { return option.names.back() == "--prefix"; });
-  const std::string hint = has_prefix && command.arguments.empty()
-                               ? HelpHint(command, command.path + " --prefix " + Excerpt(word))
-                               : "the usage is `" + Synopsis(command) + "`; " + HelpHint(command);
-  return context.FailWith(kExitUsage, "unexpected argument '" + Excerpt(word) + "'", hint);
+  const std::string hint =
+      has_prefix && command.arguments.empty()
+          ? HelpHint(command, command.path + " --prefix " + ShownArgument(word))
+          : "the usage is `" + Synopsis(command) + "`; " + HelpHint(command);
+  return context.FailWith(kExitUsage, "unexpected argument '" + ShownArgument(word) + "'", hint);
 }
 
 int MissingCommand(const CommandWords& parent, Context& context) {
@@ -83,24 +108,29 @@ int UnknownOption(const CLI::App& app, const std::string& option, Context& conte
       option.starts_with("--")
           ? HelpHint(WordsOf(command), NearestOption(command, option))
           : HelpHint(WordsOf(command)) + "; put -- before a value that begins with a dash";
-  return context.FailWith(kExitUsage, "unknown option '" + Excerpt(option) + "'", hint);
+  return context.FailWith(kExitUsage, "unknown option '" + ShownArgument(option) + "'", hint);
 }
 
 int UnknownCommand(const CLI::App& parent, const std::string& word, Context& context) {
   const CommandWords words = WordsOf(parent);
   const std::string nearest = NearestCommand(words, word);
-  return context.FailWith(kExitUsage, "unknown command '" + Excerpt(word) + "'",
+  return context.FailWith(kExitUsage, "unknown command '" + ShownArgument(word) + "'",
                           HelpHint(words, nearest.empty() ? "" : words.path + " " + nearest));
 }
 
 // CLI11 says of a mistyped command only that one is required, or that an argument is unexpected.
 int UsageError(const CLI::App& app, const CLI::ParseError& error, Context& context) {
   const std::vector<std::string> unknown = app.remaining(true);
+  const CLI::App& command = InnermostCommand(app);
+  if (const std::string meant = PluralCommand(app, command); !unknown.empty() && !meant.empty()) {
+    return context.FailWith(kExitUsage,
+                            "unexpected argument '" + ShownArgument(unknown.front()) + "'",
+                            "did you mean `" + meant + "`?");
+  }
   if (!unknown.empty() && unknown.front().starts_with('-')) {
     return UnknownOption(app, unknown.front(), context);
   }
   if (error.get_exit_code() == 0) return app.exit(error, context.out, context.err);
-  const CLI::App& command = InnermostCommand(app);
   const CommandWords words = WordsOf(command);
   if (!unknown.empty() && !words.commands.empty() && words.arguments.empty()) {
     return UnknownCommand(command, unknown.front(), context);

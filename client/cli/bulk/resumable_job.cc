@@ -89,11 +89,11 @@ ResumableJob::ResumableJob(CLI::App& command, std::string path, JobRules rules)
   }
 }
 
-std::string ResumableJob::CommandWith(const JobOptions& remembered) const {
+std::string ResumableJob::ResumeCommandWith(const JobOptions& remembered) const {
   JobOptions options = GivenOptions(command_);
   std::erase_if(options,
                 [this](const auto& given) { return !rules_.per_run.contains(given.first); });
-  options.insert(remembered.begin(), remembered.end());
+  for (const auto& [name, value] : remembered) options[name] = value;
   const CLI::App& program = *command_.get_parent();
   const bool has_flag = command_.get_option_no_throw(kResumeFlag) != nullptr;
   return program.get_name() + OptionsText(program, GivenOptions(program)) + " " +
@@ -148,7 +148,7 @@ std::optional<int> ResumableJob::Resume(Context& context, const JobState& saved,
         kExitError,
         "cannot resume with" + *conflict + ": the " + command_.get_name() + " was started with" +
             began + "; nothing was changed",
-        "run `" + CommandWith(saved.options) + "`; " + HowToRestart(state_path));
+        "run `" + ResumeCommandWith(saved.options) + "`; " + HowToRestart(state_path));
   }
   JobOptions added = saved.options;
   std::erase_if(added, [this](const auto& option) {

@@ -33,10 +33,11 @@ class ResumableJob {
   int RefuseCluster(Context& context, const std::string& state_path) const;
 
   // The command that resumes the job, with all options, quoted for a shell.
-  std::string ResumeCommand() const { return CommandWith(options_); }
+  std::string ResumeCommand() const { return ResumeCommandWith(options_); }
+  // The same with these in place of the remembered options. They override those of this run.
+  std::string ResumeCommandWith(const JobOptions& remembered) const;
 
  private:
-  std::string CommandWith(const JobOptions& remembered) const;
   std::string HowToRestart(const std::string& state_path) const;
   bool IsExcluded(const std::string& name, const JobOptions& by) const;
   std::optional<std::string> FindConflict(const JobOptions& saved) const;

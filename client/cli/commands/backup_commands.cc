@@ -1,16 +1,21 @@
 // backup, backup verify
 #include <filesystem>
+#include <functional>
 #include <iostream>
 #include <utility>
 
 #include "client/bulk/backup.h"
+#include "client/bulk/location/fetch.h"
+#include "client/bulk/location/location_backup.h"
 #include "client/bulk/shard_gaps.h"
+#include "client/cli/bulk/backup_target.h"
 #include "client/cli/bulk/resumable_job.h"
 #include "client/cli/context.h"
 #include "client/cli/interrupt.h"
 #include "client/cli/progress.h"
 #include "client/src/transport/node_calls.h"
 #include "decree/backup.h"
+#include "kv/base/time_text.h"
 
 namespace decree::cli {
 namespace {
@@ -18,10 +23,13 @@ namespace {
 struct BackupArgs {
   BackupOptions options;
   std::string verified;  // of `backup verify`
+  BackupChoice choice;   // likewise
   bool partial = false;
+  bool take_over = false;
 };
 
-std::string NextStep(const Error& error, const ResumableJob& job) {
+std::string NextStep(const Error& error, const std::string& directory, const ResumableJob& job) {
+  if (std::string hint = HintForDirectory(directory); !hint.empty()) return hint;
   std::string resume = "the backup is incomplete; run `" + job.ResumeCommand() + "` to resume it";
   switch (error.code()) {
     case Errc::kPreconditionFailed:
@@ -52,9 +60,8 @@ Sizes SizesOf(const BackupManifest& manifest) {
   return sizes;
 }
 
-void WarnOfPartialBackup(Context& context, const BackupManifest& manifest) {
-  context.err << "decree: warning: this backup is partial: "
-              << bulk::DescribeGaps(manifest.GapsById())
+void WarnOfPartialBackup(Context& context, const ShardGaps& gaps) {
+  context.err << "decree: warning: this backup is partial: " << bulk::DescribeGaps(gaps)
               << "; it may hold a part of a transaction\n";
 }
 
@@ -68,30 +75,20 @@ void WarnOfDamage(Context& context, const bulk::DamagedShards& damaged) {
   }
 }
 
-int Report(Context& context, const BackupArgs& args, const bulk::BackupReport& run) {
-  const BackupOptions& options = args.options;
-  const BackupManifest& manifest = run.manifest;
-  const std::string& base = run.base;
-  const std::uint64_t read = run.bytes_read;
+// Warns of what the copy lacks, and adds the fields that every backup has.
+void ReportCopy(Context& context, const BackupArgs& args, const bulk::CopyReport& run,
+                const ShardGaps& gaps, json::object& answer) {
   for (const auto& [shard, why] : run.refusals) {
     context.err << "decree: warning: cannot copy shard " << shard << ": " << Printable(why) << '\n';
   }
   WarnOfDamage(context, run.damaged);
-  const Sizes sizes = SizesOf(manifest);
-  json::object answer{{"directory", options.directory},
-                      {"shards", manifest.shards.size()},
-                      {"records", sizes.records},
-                      {"bytes", sizes.bytes},
-                      {"bytes_read", read},
-                      {"base", base},
-                      {"begun", manifest.begun_ms},
-                      {"whole_transactions", run.whole_transactions},
-                      {"one_instant", run.one_instant},
-                      {"transactions_paused_ms", run.paused.count()}};
-  answer["partial"] = !manifest.gaps.empty();
-  bulk::AddGaps(answer, manifest.GapsById());
-  if (!manifest.gaps.empty()) {
-    WarnOfPartialBackup(context, manifest);
+  answer["whole_transactions"] = run.whole_transactions;
+  answer["one_instant"] = run.one_instant;
+  answer["transactions_paused_ms"] = run.paused.count();
+  answer["partial"] = !gaps.empty();
+  bulk::AddGaps(answer, gaps);
+  if (!gaps.empty()) {
+    WarnOfPartialBackup(context, gaps);
   } else if (!run.whole_transactions) {
     context.err << "decree: warning: this backup is consistent per shard only, and may hold a part "
                    "of a transaction; to pause transactions, it needs the write role\n";
@@ -105,6 +102,24 @@ int Report(Context& context, const BackupArgs& args, const bulk::BackupReport& r
                                  : "format level 6: upgrade all nodes, then run `decree upgrade "
                                    "finalize`\n");
   }
+}
+
+int Report(Context& context, const BackupArgs& args, const bulk::BackupReport& run) {
+  const BackupOptions& options = args.options;
+  const BackupManifest& manifest = run.manifest;
+  const std::string& base = run.base;
+  const std::uint64_t read = run.bytes_read;
+  const Sizes sizes = SizesOf(manifest);
+  json::object answer{{"directory", options.directory},
+                      {"shards", manifest.shards.size()},
+                      {"records", sizes.records},
+                      {"bytes", sizes.bytes},
+                      {"bytes_read", read},
+                      {"base", base},
+                      {"begun", manifest.begun_ms}};
+  ReportCopy(context, args, run, manifest.GapsById(), answer);
+  answer["time"] = manifest.begun_ms;  // the only time that a directory records
+  answer["bytes_uploaded"] = read;
   Table table{{"backup", options.directory}, {}};
   table.rows = {{"shards", std::to_string(manifest.shards.size())},
                 {"records", FormatCount(static_cast<double>(sizes.records))},
@@ -112,6 +127,46 @@ int Report(Context& context, const BackupArgs& args, const bulk::BackupReport& r
                 {"read", FormatBytes(static_cast<double>(read))},
                 {"shares files with", base.empty() ? "-" : base}};
   return context.Show(answer, table);
+}
+
+int Report(Context& context, const BackupArgs& args, const std::string& location,
+           const bulk::LocationBackupReport& run) {
+  if (!run.base_status) {
+    context.err << "decree: warning: this is a full backup, because the previous one is damaged: "
+                << Printable(run.base_status.error().detail()) << '\n';
+  }
+  const bulk::BackupIndex& index = run.index;
+  const std::string base = run.base ? FormatRfc3339(run.base->time_ms) : "";
+  json::object answer{{"directory", location},        {"shards", index.shards.size()},
+                      {"bytes", index.Bytes()},       {"bytes_read", run.bytes_read},
+                      {"base", base},                 {"begun", index.begun_ms}};
+  ReportCopy(context, args, run, {}, answer);
+  answer["time"] = index.id.time_ms;
+  answer["bytes_uploaded"] = run.bytes_uploaded;
+  answer["cluster"] = ToHex64(index.id.cluster);
+  Table table{{"backup", location}, {}};
+  table.rows = {{"time", FormatRfc3339(index.id.time_ms)},
+                {"shards", std::to_string(index.shards.size())},
+                {"size", FormatBytes(static_cast<double>(index.Bytes()))},
+                {"uploaded", FormatBytes(static_cast<double>(run.bytes_uploaded))},
+                {"shares files with", base.empty() ? "-" : base}};
+  return context.Show(answer, table);
+}
+
+// Runs `job` once the cluster has answered, so that a wrong address creates nothing.
+int WithCluster(Context& context,
+                const std::function<int(client::NodeCalls&, Client&, ClusterId)>& job) {
+  const auto client = context.ConnectOptions();
+  if (!client) return context.Fail(client.error());
+  auto keys = client::LoadKeys(*client);
+  if (!keys) return context.Fail(keys.error());
+  client::NodeCalls calls(client->endpoints, std::move(*keys));
+  auto db = Client::Connect(*client);
+  if (!db) return context.Fail(db.error());
+  const auto map = calls.FetchMap(context.timeout());
+  if (!map) return context.Fail(map.error());
+  const InterruptGuard guard;
+  return job(calls, *db, (*map)->cluster);
 }
 
 // Sets the saved options. Returns an exit code if the backup cannot be resumed.
@@ -124,81 +179,167 @@ std::optional<int> ResumeBackup(Context& context, const std::string& directory,
   return *saved ? job.Resume(context, **saved, state_path) : std::nullopt;
 }
 
-int MakeBackup(Context& context, CLI::App& command, const BackupArgs& args) {
+int MakeDirectoryBackup(Context& context, CLI::App& command, const BackupArgs& args) {
   const BackupOptions& options = args.options;
+  if (args.take_over) {
+    return context.FailWith(kExitUsage, "--take-over needs the URL of a location",
+                            HintForDirectory(options.directory));
+  }
+  if (!CheckLocalDirectory(context, "--base", options.base, TargetUse::kRead)) return kExitUsage;
+  if (const std::string& name = options.directory;
+      name == "list" || name == "fetch" || name == "prune") {
+    context.err << "decree: warning: this writes a backup to the directory ./" << name
+                << "; you may have meant `decree backups " << name << " URL`\n";
+  }
   // Each run copies the shards as they are then, so --partial concerns that run alone.
   ResumableJob job(command, options.directory,
-                   {.per_run = {"--partial"}, .addable = {"--base", "--full"}});
+                   {.per_run = {"--partial", "--take-over"}, .addable = {"--base", "--full"}});
   const std::string state_path = options.directory + "/JOB";
   if (const auto refused = ResumeBackup(context, options.directory, state_path, job)) {
     return *refused;
   }
-  const auto client = context.ConnectOptions();
-  if (!client) return context.Fail(client.error());
-  auto keys = client::LoadKeys(*client);
-  if (!keys) return context.Fail(keys.error());
-  client::NodeCalls calls(client->endpoints, std::move(*keys));
-  const auto db = Client::Connect(*client);
-  if (!db) return context.Fail(db.error());
-  const auto map = calls.FetchMap(context.timeout());
-  if (!map) return context.Fail(map.error());
-  const auto save_options = [&] {
-    if (job.options().empty()) return Status();
-    return WriteJobState(state_path, {job.options(), (*map)->cluster.value});
-  };
-  const InterruptGuard guard;
-  const auto done = bulk::BackUp({options, args.partial, context.timeout(),
-                                  ShowPhases(context.err, context.err_is_terminal), save_options},
-                                 calls, *db);
-  if (done) RemoveJobState(state_path);
-  if (done) return Report(context, args, *done);
-  const Error& error = done.error();
-  return context.FailWith(ExitOf(error.code()), error.ToString(), NextStep(error, job));
+  return WithCluster(context, [&](client::NodeCalls& calls, Client& db, ClusterId cluster) {
+    const auto save_options = [&] {
+      if (job.options().empty()) return Status();
+      return WriteJobState(state_path, {job.options(), cluster.value});
+    };
+    const auto done = bulk::BackUp({options, args.partial, context.timeout(),
+                                    ShowPhases(context.err, context.err_is_terminal), save_options},
+                                   calls, db);
+    if (done) RemoveJobState(state_path);
+    if (done) return Report(context, args, *done);
+    const Error& error = done.error();
+    return context.FailWith(ExitOf(error.code()), error.ToString(),
+                            NextStep(error, options.directory, job));
+  });
 }
 
-int Verify(Context& context, const std::string& directory) {
+int MakeLocationBackup(Context& context, const BackupTarget& target, const BackupArgs& args) {
+  if (args.partial) {
+    return context.FailWith(kExitUsage, "a location takes no partial backup",
+                            "use --partial with a directory");
+  }
+  if (!args.options.base.empty()) {
+    return context.FailWith(kExitUsage,
+                            "--base needs a directory; a backup to a location builds on the "
+                            "newest one there");
+  }
+  if (HoldsSingleBackup(*target.location)) {
+    return context.FailWith(kExitPrecondition,
+                            target.location->name() + " holds a single backup, and is no location",
+                            "choose another directory");
+  }
+  return WithCluster(context, [&](client::NodeCalls& calls, Client& db, ClusterId /*cluster*/) {
+    const auto repository = bulk::Repository::Open(*target.location, objects::Access::kCreate);
+    if (!repository) return FailAtLocation(context, target, repository.error());
+    const auto done =
+        bulk::BackUpToLocation(*repository,
+                               {args.options.full, args.take_over, context.timeout(),
+                                ShowPhases(context.err, context.err_is_terminal)},
+                               calls, db);
+    if (done) return Report(context, args, repository->name(), *done);
+    // The cause may lie with the cluster or with the location.
+    return FailAtLocation(context, target, done.error(),
+                          "run the backup again; earlier backups are unchanged");
+  });
+}
+
+int MakeBackup(Context& context, CLI::App& command, const BackupArgs& args) {
+  const auto target = ParseTarget(context, args.options.directory, TargetUse::kWrite);
+  if (!target) return kExitUsage;
+  return target->location ? MakeLocationBackup(context, *target, args)
+                          : MakeDirectoryBackup(context, command, args);
+}
+
+struct Verification {
+  std::string name;
+  std::uint64_t time_ms = 0;
+  std::size_t shards = 0;
+  std::uint64_t records = 0;
+  ShardGaps gaps = {};
+  json::array damaged = {};
+
+  void AddDamage(Context& context, std::uint32_t shard, const Error& error) {
+    context.FailWith(kExitError, "shard " + std::to_string(shard) + ": " + error.ToString());
+    damaged.push_back(json::object{{"shard", shard}, {"problem", error.ToString()}});
+  }
+};
+
+// `backup` is what the text calls it.
+int Report(Context& context, const Verification& run, const std::string& backup) {
+  if (!run.gaps.empty()) WarnOfPartialBackup(context, run.gaps);
+  if (context.json_wanted()) {
+    json::object answer{{"directory", run.name},
+                        {"shards", run.shards},
+                        {"records", run.records},
+                        {"damaged", run.damaged},
+                        {"partial", !run.gaps.empty()}};
+    bulk::AddGaps(answer, run.gaps);
+    answer["time"] = run.time_ms;
+    context.out << json::serialize(answer) << '\n';
+  } else if (run.damaged.empty()) {
+    const char* const whole = context.format() == Format::kPlain ? "whole" : "intact";
+    context.out << FormatCount(static_cast<double>(run.records)) << " records in " << run.shards
+                << (run.shards == 1 ? " shard: " : " shards: ") << backup << " is "
+                << (run.gaps.empty() ? whole : "partial, and undamaged") << '\n';
+  } else {
+    context.out << run.damaged.size() << " of " << run.shards << " shards are damaged\n";
+  }
+  return run.damaged.empty() ? kExitOk : kExitError;
+}
+
+int VerifyDirectoryBackup(Context& context, const std::string& directory) {
   const auto backup = Backup::OpenPartial(directory);
   if (!backup) {
     const Error& error = backup.error();
-    return context.FailWith(ExitOf(error.code()), error.ToString());
+    return context.FailWith(ExitOf(error.code()), error.ToString(), HintForDirectory(directory));
   }
   const InterruptGuard guard;
-  json::array damaged;
-  const auto shards = static_cast<std::uint32_t>(backup->manifest().shards.size());
-  Progress progress(context.err, context.err_is_terminal, "verify", shards);
-  for (std::uint32_t shard = 0; shard < shards; ++shard) {
+  const BackupManifest& manifest = backup->manifest();
+  Verification run{directory, manifest.begun_ms, manifest.shards.size(), SizesOf(manifest).records,
+                   manifest.GapsById()};
+  Progress progress(context.err, context.err_is_terminal, "verify", run.shards);
+  for (std::uint32_t shard = 0; shard < run.shards; ++shard) {
     const Status whole = backup->Verify(shard);
     if (Interrupted()) return kExitInterrupted;
     if (!whole) {
-      const std::uint32_t id = backup->manifest().shards[shard].range.id;
       progress.EndLine();
-      context.FailWith(kExitError, "shard " + std::to_string(id) + ": " + whole.error().ToString());
-      damaged.push_back(json::object{{"shard", id}, {"problem", whole.error().ToString()}});
+      run.AddDamage(context, manifest.shards[shard].range.id, whole.error());
     }
     progress.Update(shard + 1);
   }
-  progress.Finish(shards);
-  const int exit = damaged.empty() ? kExitOk : kExitError;
-  const std::uint64_t records = SizesOf(backup->manifest()).records;
-  const ShardGaps gaps = backup->manifest().GapsById();
-  if (!gaps.empty()) WarnOfPartialBackup(context, backup->manifest());
-  if (context.json_wanted()) {
-    json::object answer{{"directory", directory},
-                        {"shards", shards},
-                        {"records", records},
-                        {"damaged", std::move(damaged)},
-                        {"partial", !gaps.empty()}};
-    bulk::AddGaps(answer, gaps);
-    context.out << json::serialize(answer) << '\n';
-  } else if (exit == kExitOk) {
-    const char* const whole = context.format() == Format::kPlain ? "whole" : "intact";
-    context.out << FormatCount(static_cast<double>(records)) << " records in " << shards
-                << (shards == 1 ? " shard" : " shards") << ": the backup is "
-                << (gaps.empty() ? whole : "partial, and undamaged") << '\n';
-  } else {
-    context.out << damaged.size() << " of " << shards << " shards are damaged\n";
+  progress.Finish(run.shards);
+  return Report(context, run, "the backup");
+}
+
+int VerifyLocationBackup(Context& context, const BackupTarget& target, const BackupChoice& choice) {
+  int exit = kExitOk;
+  const auto chosen = ChooseBackup(context, target, choice, &exit);
+  if (!chosen) return exit;
+  const bulk::BackupIndex& index = chosen->index;
+  const std::string backup = "the backup of " + FormatRfc3339(index.id.time_ms);
+  context.err << "verifying " << backup << std::endl;
+  const InterruptGuard guard;
+  const auto report = bulk::VerifyAtLocation(chosen->repository, index, choice.ScratchParent(),
+                                             ShowPhases(context.err, context.err_is_terminal));
+  if (!report) {
+    return FailAtLocation(context, target, report.error(), HintForScratch(report.error()));
   }
-  return exit;
+  Verification run{chosen->repository.name(), index.id.time_ms, index.shards.size(),
+                   report->records};
+  for (const auto& [shard, error] : report->damaged) run.AddDamage(context, shard, error);
+  if (!run.damaged.empty()) {
+    context.err << "  next: later backups may share the damaged files; run `decree backup --full "
+                << ShellWord(target.text) << "`\n";
+  }
+  return Report(context, run, backup);
+}
+
+int VerifyBackup(Context& context, const BackupArgs& args) {
+  const auto target = ParseTarget(context, args.verified, TargetUse::kRead);
+  if (!target || !args.choice.Check(context, *target)) return kExitUsage;
+  return target->location ? VerifyLocationBackup(context, *target, args.choice)
+                          : VerifyDirectoryBackup(context, args.verified);
 }
 
 }  // namespace
@@ -207,16 +348,22 @@ void AddBackupCommand(CLI::App& app, Context& context) {
   auto args = std::make_shared<BackupArgs>();
   auto* backup = app.add_subcommand(
       "backup",
-      "Back up a running cluster to a directory, or verify a backup.\n"
+      "Back up a running cluster to a directory or a location, or verify a backup.\n"
       "The backup holds the store as of one instant, with its TTLs. Below format level 6 or with "
-      "--partial, its shards may be of different moments, and the command says so.");
+      "--partial, its shards may be of different moments, and the command says so.\n"
+      "A location is s3://BUCKET/PATH or file:///PATH. It holds many backups, and each uploads "
+      "only what is new. For a schedule, use decreed --backup-to.");
   backup->require_subcommand(0, 1);
   // First, because CLI11 2.7 refuses a positional whose name the parent command already has.
   auto* verify = backup->add_subcommand("verify", "Read a whole backup and verify its digests.");
-  verify->add_option("DIR", args->verified, "Backup directory.")->required();
-  auto* directory =
-      backup->add_option("DIR", args->options.directory,
-                         "A new directory, or that of an interrupted backup to resume.");
+  verify->add_option("DIR|URL", args->verified, "Backup directory or location.")->required();
+  args->choice.AddAtOption(*verify);
+  args->choice.AddScratchOption(*verify,
+                                "Where shards from a location are stored while they are read. The "
+                                "default is $TMPDIR or /var/tmp.");
+  auto* directory = backup->add_option(
+      "DIR|URL", args->options.directory,
+      "A new directory, that of an interrupted backup to resume, or a location.");
   auto* base = backup
                    ->add_option("--base", args->options.base,
                                 "Earlier backup from which unchanged files are hard-linked. The "
@@ -224,15 +371,17 @@ void AddBackupCommand(CLI::App& app, Context& context) {
                    ->type_name("DIR");
   backup
       ->add_flag("--full", args->options.full,
-                 "Copy every file instead of linking to an earlier backup.")
+                 "Copy every file instead of sharing files with an earlier backup.")
       ->excludes(base);
   backup->add_flag("--partial", args->partial,
                    "If shards have lost their quorum, save what their surviving replicas hold, "
                    "and list the shards that are missing or may be old.");
+  backup->add_flag("--take-over", args->take_over,
+                   "Write to a location whose newest backup belongs to another cluster.");
   backup->callback([&context, args, backup, directory, verify] {
-    if (!verify->parsed() && directory->count() == 0) throw CLI::RequiredError("DIR");
+    if (!verify->parsed() && directory->count() == 0) throw CLI::RequiredError("DIR|URL");
     context.run = [args, backup, verifies = verify->parsed()](Context& c) {
-      return verifies ? Verify(c, args->verified) : MakeBackup(c, *backup, *args);
+      return verifies ? VerifyBackup(c, *args) : MakeBackup(c, *backup, *args);
     };
   });
 }
