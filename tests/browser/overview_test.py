@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The overview while a fourth node receives 48 of 192 replicas: overview_test.py --build build."""
 import json
+import os
 import random
 import re
 import sys
@@ -179,6 +180,18 @@ def check_bad_links(dashboard):
     dashboard.photograph("bad-links")
 
 
+def check_backups(dashboard, cluster):
+    """On a node of its own, whose location is not mounted at first."""
+    expect(not dashboard.text("#backup"), "a cluster without backups has no such line")
+    location = "file://" + cluster.path("mount/backups")
+    dashboard.open(cluster.first(1, "--backup-to", location, "--restore-if-new").http)
+    dashboard.wait_text("#backup", f"none known, in {location}. The last attempt failed: ")
+    dashboard.wait_text("#warnings", "serving no data: node 1.")
+    dashboard.photograph("backups")
+    os.mkdir(cluster.path("mount"))
+    dashboard.wait_text("#backup", f" s ago, in {location}.")
+
+
 def run(cluster, photographs):
     first = cluster.first(SHARDS)
     first.set(rebalance="off")
@@ -200,6 +213,7 @@ def run(cluster, photographs):
         check_the_list_of_moves(dashboard)
         check_pause_all(dashboard, first)
         check_bad_links(dashboard)
+        check_backups(dashboard, cluster)
         dashboard.expect_no_script_errors()
 
 

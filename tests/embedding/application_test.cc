@@ -146,6 +146,21 @@ TEST_F(ApplicationTest, RowsEndAtTheirTotalLimit) {
   }
 }
 
+TEST_F(ApplicationTest, TheStatusHasTheLastScheduledBackup) {
+  EXPECT_FALSE(node_->GetStatus().value().backup);
+  const auto started = std::chrono::system_clock::now();
+  const std::string location = "file://" + dir_.Sub("backups");
+  const auto node = Open("second", {.backup_to = location, .restore_if_new = true});
+  ClusterStatus status;
+  do {
+    status = node->GetStatus().value();
+  } while (!status.backup.value().time && std::chrono::system_clock::now() < started + kTimeout);
+  EXPECT_EQ(status.backup->location, location);
+  EXPECT_GE(status.backup->time.value(), std::chrono::floor<std::chrono::seconds>(started));
+  EXPECT_EQ(status.backup->error, "");
+  EXPECT_THAT(status.nodes_awaiting_restore, testing::IsEmpty());
+}
+
 TEST_F(ApplicationTest, BacksUpASplitStoreAndRestoresItWithoutASocket) {
   Put("a");
   Put("b", std::chrono::hours(1));

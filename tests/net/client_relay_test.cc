@@ -42,6 +42,25 @@ TEST(ClientRelayTest, TheInnerCallNeedsTheClientsCredentials) {
   EXPECT_EQ(client.CallAddress(node.address(), relay).code, Errc::kOk);
 }
 
+TEST(ClientRelayTest, ANodeThatAwaitsARestoreServesOnlyTheShardCallsOfPeers) {
+  Net client(0, 0);
+  Net peer(7, 2);
+  Net node(7, 1);
+  node.door.awaits_restore = true;
+  for (const MethodTraits& traits : kMethods) {
+    const RpcRequest call{static_cast<Method>(traits.number), ShardId{3}, 60'000, "body"};
+    if (!IsForClients(call.method)) continue;
+    SCOPED_TRACE(traits.name);
+    EXPECT_EQ(peer.CallAddress(node.address(), call).code, Errc::kOk);
+    const bool is_data = call.method != Method::kGetMap && call.method != Method::kAdmin;
+    EXPECT_EQ(client.CallAddress(node.address(), call).code,
+              is_data ? Errc::kUnavailable : Errc::kOk);
+    if (!is_data) continue;
+    EXPECT_EQ(client.CallAddress(node.address(), RelayedTo(NodeId{2}, call)).detail,
+              node::kAwaitsRestore);
+  }
+}
+
 TEST(ClientRelayTest, TheTimeoutIsBounded) {
   RpcRequest request = RelayedTo(NodeId{2}, Ask("key", UINT64_MAX));
   EXPECT_EQ(UnwrapClientRelay(request), NodeId{2});

@@ -69,6 +69,7 @@ class FakeDoor : public NodeDoor {
   ClusterId cluster() const override { return ClusterId{cluster_id}; }
   FormatLevel format_level() const override { return level; }
   bool ready() const override { return is_ready; }
+  bool AwaitsRestore() const override { return awaits_restore; }
   std::uint64_t Operate(std::size_t worker, Operation&& operation,
                         OperationCallback done) override {
     const std::uint64_t number = ++operations;
@@ -95,6 +96,7 @@ class FakeDoor : public NodeDoor {
   std::atomic<std::uint64_t> cluster_id{0};
   std::atomic<FormatLevel> level{kNewestFormatLevel};
   std::atomic<bool> is_ready{true};
+  std::atomic<bool> awaits_restore{false};
   node::NodeFigures figures;
   std::function<void(NodeId, RpcRequest, RpcReply)> on_request;
   std::function<void(std::size_t, Operation, OperationCallback)> on_operate;

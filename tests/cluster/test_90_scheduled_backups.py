@@ -1,0 +1,319 @@
+"""--backup-to and --restore-if-new, with real processes and a store that fails."""
+import glob
+import http.client
+import itertools
+import json
+import re
+import shutil
+import time
+
+from backups import filled_cluster, records_in
+from harness import Failure, expect, wait_until
+from load import Threads, kv
+from object_stores import SECRET_KEY, FaultyS3
+
+PATIENCE_S = 90
+WAITS = "--restore-if-new"
+LAST_SUCCESS = "decree_backup_last_success_timestamp_seconds"
+
+
+def schedule(cluster, url, environment=None, every="300ms", restore=False):
+    """For the nodes that are created from now on."""
+    def outfit(node):
+        node.flags += ["--backup-to", url, "--backup-every", every, *([WAITS] if restore else [])]
+        node.environment.update(environment or {})
+    cluster.outfit = outfit
+
+
+def until(what, condition):
+    return wait_until(what, condition, PATIENCE_S, 0.05, (Failure, OSError))
+
+
+def status(node):
+    return node.get_json("/v1/admin/cluster")
+
+
+def alarm(node, kind="backup_stale"):
+    return next((one["reason"] for one in status(node)["alarms"] if one.get("kind") == kind), None)
+
+
+def metric(node, name):
+    return float(re.search(rf"(?m)^{name} (\S+)$", node.call("GET", "/metrics").body.decode())[1])
+
+
+def leader_of(cluster):
+    number = status(cluster.live()[0])["leader"]
+    return next(node for node in cluster.live() if node.id == number)
+
+
+def await_backup(node):
+    """Until a backup has all that was acknowledged. The first may have begun before that."""
+    time_ms = time.time() * 1000
+    for _ in range(2):
+        time_ms = until("a newer backup", lambda after=time_ms: (
+            (found := status(node)["backup"]["time"] or 0) > after and found))
+    return time_ms
+
+
+def await_ready(nodes):
+    for node in nodes:
+        until(f"node {node.number} is ready", lambda n=node: n.call("GET", "/readyz").status == 200)
+
+
+def put(node, key, value=b"v"):
+    answer = node.call("PUT", kv(key) + "?timeout=20s", value, timeout=30)
+    expect(answer.status in (200, 201), f"PUT {key}: {answer}")
+
+
+def delete_nodes(nodes):
+    for node in nodes:
+        node.kill()
+    for node in nodes:
+        shutil.rmtree(node.folder)
+
+
+def start_together(nodes):
+    for node in nodes:
+        node.spawn()
+    for node in nodes:
+        node.await_ports(PATIENCE_S)
+
+
+def all_records(cluster):
+    done = cluster.cli("--timeout", "60s", "export", "--format", "jsonl", "-")
+    expect(done.returncode == 0, f"export: {done.stderr!r}")
+    return {record["key"]: record["value"] for record in map(json.loads, done.stdout.splitlines())}
+
+
+def expect_closed(cluster, node):
+    for method, target, body in [
+            *(("GET", "/readyz" + form, None)
+              for form in ("", "?serving=true", "?caught_up=true", "?strict=true")),
+            ("GET", kv("k"), None), ("GET", kv("k") + "?consistency=stale", None),
+            ("PUT", kv("k"), b"v"), ("DELETE", kv("k"), None), ("GET", "/v1/kv?prefix=k", None),
+            ("DELETE", "/v1/kv?prefix=k", None), ("GET", "/v1/watch?prefix=k", None),
+            ("POST", "/v1/batch", b'{"ops":[{"op":"get","key":"k"}]}'),
+            ("POST", "/v1/snapshots", b""), ("POST", "/v1/sessions", b"")]:
+        answer = node.call(method, target, body)
+        expect(answer.status == 503 and WAITS in answer.json()["detail"] and
+               answer.json()["retryable"], f"{method} {target}: {answer}")
+    for command in (["get", "k"], ["put", "k", "v"], ["scan"]):
+        def is_refused(arguments=command):
+            done = cluster.cli("--timeout", "300ms", *arguments, node=node)
+            expect(done.returncode != 0 and not done.stdout, f"{arguments}: {done}")
+            return WAITS.encode() in done.stderr  # on a slow machine, it may only time out
+        wait_until(f"{command} gives the reason", is_refused, PATIENCE_S)
+    expect(node.call("GET", "/livez").status == 200 and metric(node, "decree_ready") == 0, "probes")
+    until("its report arrives", lambda: node.id in status(node)["nodes_awaiting_restore"])
+    expect(WAITS.encode() in cluster.cli("status", node=node).stdout, "the status hides the wait")
+
+
+class Clients(Threads):
+    """They write new keys and read an old one, and keep trying whatever happens to the nodes."""
+
+    def __init__(self, nodes):
+        super().__init__(len(nodes))
+        self.nodes = nodes
+        self.acknowledged = []
+        self.failures = []
+
+    def _run(self, number):
+        node = self.nodes[number]
+        for step in itertools.count():
+            if self._stop.wait(0.005):
+                return
+            key = f"load/{number}/{step}"
+            try:
+                if node.call("PUT", kv(key), key).status in (200, 201):
+                    self.acknowledged.append(key)
+                read = node.call("GET", kv("old"))
+                if read.status not in (200, 503, 504):
+                    self.failures.append(f"node {node.number}: {read}")
+            except (OSError, http.client.HTTPException):
+                continue
+
+    def await_writes(self):
+        before = len(self.acknowledged)
+        until("the clients write", lambda: len(self.acknowledged) > before + 30)
+
+
+def test_a_successor_continues_the_backups(cluster):
+    folder = cluster.path("backups")
+    schedule(cluster, f"file://{folder}")
+    nodes = cluster.of(3, 2)
+    put(nodes[0], "k")
+    time_ms = await_backup(nodes[0])
+    expect(glob.glob(f"{folder}/index/*") and glob.glob(f"{folder}/packs/*"), "no objects")
+    expect(status(nodes[1])["backup"]["location"] == f"file://{folder}", f"{status(nodes[1])}")
+    line = rf"last backup\t[\d.ms ]+ ago, in file://{re.escape(folder)}\n"
+    expect(re.search(line, text := cluster.cli("status").stdout.decode()), text)
+    leader = leader_of(cluster)
+    expect(max(metric(node, LAST_SUCCESS) for node in nodes) >= time_ms // 1000, "its time")
+    expect(sum(metric(node, "decree_backup_uploaded_bytes_total") for node in nodes) > 0, "bytes")
+
+    leader.kill()
+    survivor = cluster.live()[0]
+    put(survivor, "later")
+    await_backup(survivor)
+    until("all is well", lambda: not alarm(survivor) and not status(survivor)["backup"]["error"])
+    delete_nodes(nodes)
+    schedule(cluster, f"file://{folder}", restore=True)
+    await_ready([cluster.first(1)])
+    expect(all_records(cluster) == {"k": "v", "later": "v"}, f"{all_records(cluster)}")
+
+
+def test_a_failing_store_raises_the_alarm_with_its_cause(cluster):
+    with FaultyS3() as s3:
+        schedule(cluster, s3.url(), s3.environment)
+        node = cluster.first(1)
+        for fault, cause in [("full", "507|StorageFull"), ("deny", "AccessDenied"),
+                             ("refuse", "connection|127.0.0.1"), ("drop_writes", "list|lost")]:
+            await_backup(node)
+            until("no alarm", lambda: not alarm(node) and not status(node)["backup"]["error"])
+            failures = metric(node, "decree_backup_failures_total")
+            s3.fault = fault
+            until(f"an alarm for {fault}", lambda words=cause: re.search(
+                f"(?i)last error: .*({words})", alarm(node) or ""))
+            put(node, fault)
+            expect(metric(node, "decree_backup_failures_total") > failures, "it is not counted")
+            shown = (node.log(1 << 30) + cluster.cli("status").stdout.decode() +
+                     json.dumps(status(node)) +
+                     json.dumps(node.get_json(f"/v1/admin/nodes/{node.id}:inspect")))
+            expect(SECRET_KEY not in shown, f"{fault} shows the secret key")
+            s3.fault = None
+
+
+def test_a_hanging_store_delays_neither_clients_nor_a_stop(cluster):
+    with FaultyS3() as s3:
+        schedule(cluster, s3.url(), s3.environment)
+        node = cluster.first(1)
+        for method in ("PUT", "LIST"):
+            await_backup(node)
+            hanging = s3.hanging
+            s3.affects, s3.fault = lambda asked, _, wanted=method: asked == wanted, "hang"
+            until("a request hangs", lambda before=hanging: s3.hanging > before)
+            for i in range(20):
+                put(node, f"{method}/{i}")
+            until("the alarm", lambda: alarm(node))
+            expect(node.terminate() == 0, "the stop failed")  # while the store still hangs
+            s3.fault = None
+            node.start()
+
+
+def test_lost_packs_raise_an_alarm(cluster):
+    with FaultyS3() as s3:
+        schedule(cluster, s3.url(), s3.environment)
+        node = cluster.first(1)
+        put(node, "k")
+        await_backup(node)
+        expect(not alarm(node, "backup_prune_failed"), "an alarm without a cause")
+        for name in s3.list("store/packs/"):
+            s3.delete(name)
+        until("the alarm", lambda: "pack" in (alarm(node, "backup_prune_failed") or ""))
+        await_backup(node)
+        node.kill()
+        schedule(cluster, s3.url(), s3.environment, restore=True)
+        await_ready([cluster.first(1)])
+        expect(all_records(cluster) == {"k": "v"}, "the next backup is not whole")
+
+
+def test_an_empty_cluster_does_not_bury_the_backups_of_another(cluster):
+    folder = cluster.path("backups")
+    schedule(cluster, f"file://{folder}")
+    old = cluster.first(1)
+    put(old, "k")
+    await_backup(old)
+    old.terminate()
+    before = sorted(glob.glob(f"{folder}/*/*"))
+    new = cluster.first(1)
+    until("the alarm", lambda: "--take-over" in (alarm(new) or ""))
+    expect(status(new)["backup"]["time"] is None and metric(new, LAST_SUCCESS) == 0, "not its own")
+    expect(sorted(glob.glob(f"{folder}/*/*")) == before, "the location has changed")
+    done = cluster.cli("backup", f"file://{folder}", "--take-over")
+    expect(done.returncode == 0, f"{done}")
+    await_backup(new)
+
+
+def test_an_unreachable_store_never_counts_as_empty(cluster):
+    with FaultyS3() as s3:
+        schedule(cluster, s3.url(), s3.environment, restore=True)
+        s3.fault = "deny"
+        node = cluster.first(1)
+        until("the cause", lambda: b"AccessDenied" in node.call("GET", "/readyz").body)
+        expect(SECRET_KEY.encode() not in node.call("GET", "/readyz").body, "it shows the secret")
+        expect_closed(cluster, node)
+        node.kill()
+        s3.fault, asked = "refuse", len(s3.requests)
+        node.start()
+        until("it tries again", lambda: len(s3.requests) > asked + 2)
+        expect_closed(cluster, node)
+        s3.fault = None
+        await_ready([node])
+        expect(all_records(cluster) == {}, "a refused write was applied")
+
+        node.kill()
+        s3.fault = "hang"
+        node.start()
+        expect(node.call("GET", "/readyz").status == 200, "it forgot that the wait had ended")
+        put(node, "k")
+
+
+def test_all_nodes_are_deleted_under_load(cluster):
+    with FaultyS3() as s3:
+        schedule(cluster, s3.url(), s3.environment, restore=True)
+        nodes = cluster.gatherers(3, 4)
+        start_together(nodes)
+        await_ready(nodes)
+        put(nodes[0], "old")
+        with Clients(nodes) as clients:
+            clients.await_writes()
+            backed_up = list(clients.acknowledged)
+            await_backup(nodes[0])
+            s3.fault, s3.affects = "hang", lambda method, _: method == "GET"
+            delete_nodes(nodes)
+            start_together(nodes)
+            expect_closed(cluster, nodes[-1])
+            lost_until = len(clients.acknowledged)
+            s3.fault = None
+            await_ready(nodes)
+            clients.await_writes()
+        expect(not clients.failures, f"a client read a half-restored store: {clients.failures[:3]}")
+        expected = {"old", *backed_up, *clients.acknowledged[lost_until:]}
+        missing = expected - set(all_records(cluster))
+        expect(not missing, f"{len(missing)} keys are missing, such as {sorted(missing)[:3]}")
+        await_backup(nodes[0])
+
+
+def test_the_restoring_leader_is_killed(cluster):
+    def stored_keys():
+        return sum(shard["keys"] for shard in cluster.shards())
+
+    def kill_leader():
+        leader = until("a leader", lambda: leader_of(cluster))
+        leader.kill()
+        until("a successor", lambda: leader_of(cluster))
+        leader.start()
+
+    with FaultyS3() as s3:
+        schedule(cluster, s3.url(), s3.environment, restore=True)
+        old = cluster.first(2)
+        await_ready([old])
+        records = records_in(20_000, 500)
+        filled_cluster(cluster, records)
+        await_backup(old)
+        old.kill()
+
+        s3.fault = "hang"
+        s3.affects = lambda method, name: method == "GET" and "/packs/" in name
+        nodes = cluster.gatherers(3, 4)
+        start_together(nodes)
+        until("the fetch has begun", lambda: s3.hanging)
+        kill_leader()
+        s3.affects = lambda method, _: method == "PUT"  # so the restore cannot end
+        until("the first keys are written", stored_keys)
+        kill_leader()
+        expect(all(node.call("GET", "/readyz").status == 503 for node in nodes), "ready too early")
+        s3.fault = None
+        await_ready(nodes)
+        expect(all_records(cluster) == records, "the records differ")
+        await_backup(nodes[0])
