@@ -92,13 +92,13 @@ class DirectoryStore final : public ObjectStore {
 
   Result<std::string> Get(const std::string& name, std::uint64_t offset,
                           std::size_t length) override {
-    if (Status begun = Begin(name); !begun) return begun.error();
+    if (const Status begun = Begin(name); !begun) return begun.error();
     const std::string path = PathOf(name);
     // Without O_NONBLOCK, opening a FIFO waits for a writer.
     const int fd = ::open(path.c_str(), O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
     if (fd < 0) {
       if (errno != ENOENT) return SystemError("open", path, errno);
-      if (Status reachable = CheckReachable(); !reachable) return reachable.error();
+      if (const Status reachable = CheckReachable(); !reachable) return reachable.error();
       return Error(Errc::kNotFound, path + " does not exist");
     }
     Result<std::string> bytes = ReadRegularFile(fd, path, offset, length);
@@ -108,7 +108,7 @@ class DirectoryStore final : public ObjectStore {
 
   Result<std::vector<ObjectInfo>> List(const std::string& prefix) override {
     const std::string folder = prefix.substr(0, prefix.rfind('/') + 1);
-    if (Status begun = Begin(folder); !begun) return begun.error();
+    if (const Status begun = Begin(folder); !begun) return begun.error();
     std::vector<ObjectInfo> objects;
     if (!IsAbsent(PathOf(folder.substr(0, folder.size() - 1)))) {
       const Result<std::vector<std::string>> files = files_->List(PathOf(folder));
@@ -117,10 +117,10 @@ class DirectoryStore final : public ObjectStore {
         if (Interrupted()) return GivenUp();
         const std::string name = folder + file;
         if (file.starts_with('.') || !name.starts_with(prefix)) continue;
-        if (Status added = Describe(name, objects); !added) return added.error();
+        if (const Status added = Describe(name, objects); !added) return added.error();
       }
     }
-    if (Status reachable = CheckReachable(); !reachable) return reachable.error();
+    if (const Status reachable = CheckReachable(); !reachable) return reachable.error();
     return objects;
   }
 
@@ -136,7 +136,7 @@ class DirectoryStore final : public ObjectStore {
   // A file server sets modification times by its own clock, so a new file shows that clock.
   Result<std::uint64_t> NowMs() override {
     if (Interrupted()) return GivenUp();
-    if (Status present = CheckDirectory(root_); !present) return present.error();
+    if (const Status present = CheckDirectory(root_); !present) return present.error();
     const std::string probe = TemporaryIn(root_);
     if (const auto file = files_->Open(probe, store::File::Mode::kCreate); !file) {
       return file.error();
@@ -227,15 +227,17 @@ class DirectoryStore final : public ObjectStore {
 
 Result<std::shared_ptr<ObjectStore>> OpenDirectoryStore(const std::string& root, Access access) {
   if (IsAbsent(root)) {
-    if (Status parent = CheckDirectory(store::DirectoryOf(root)); !parent) return parent.error();
+    if (const Status parent = CheckDirectory(store::DirectoryOf(root)); !parent)
+      return parent.error();
     if (access == Access::kRead) return std::make_shared<DirectoryStore>(root, /*exists=*/false);
     if (::mkdir(root.c_str(), kOwnerOnly) != 0 && errno != EEXIST) {
       return SystemError("mkdir", root, errno);
     }
   }
-  if (Status present = CheckDirectory(root); !present) return present.error();
+  if (const Status present = CheckDirectory(root); !present) return present.error();
   if (access == Access::kCreate) {
-    if (Status synced = store::SystemFiles()->SyncNameOf(root); !synced) return synced.error();
+    if (const Status synced = store::SystemFiles()->SyncNameOf(root); !synced)
+      return synced.error();
   }
   return std::make_shared<DirectoryStore>(root, /*exists=*/true);
 }

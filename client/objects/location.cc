@@ -138,7 +138,7 @@ Result<Location> Location::Parse(std::string_view url) {
     parts.name = "s3://" + settings->bucket;
     parts.s3 = *std::move(settings);
   } else {
-    if (Status valid = CheckFileUrl({split.authority, path}, *parameters); !valid) {
+    if (const Status valid = CheckFileUrl({split.authority, path}, *parameters); !valid) {
       return valid.error();
     }
     parts.directory = path;

@@ -87,7 +87,7 @@ std::vector<std::string> ObjectsSeeds() {
           "bytes 2-5/9"};
 }
 
-const Registration kObjects{{"objects", RunObjects, ObjectsSeeds, CheckObjectsSeed}};
+const Registration objects_target{{"objects", RunObjects, ObjectsSeeds, CheckObjectsSeed}};
 
 }  // namespace
 }  // namespace decree::fuzz

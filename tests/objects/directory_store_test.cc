@@ -92,7 +92,8 @@ TEST_F(DirectoryStoreTest, TimesAreModificationTimesAndOldTemporaryFilesGo) {
     std::ofstream(path) << "x";
     fs::last_write_time(path, written - (path.ends_with("new") ? 1h : 48h));
   }
-  EXPECT_EQ(store_->List("packs/").value().at(0).stored_ms, stored_ms - 48 * 3'600'000);
+  EXPECT_EQ(store_->List("packs/").value().at(0).stored_ms,
+            stored_ms - std::uint64_t{48} * 3'600'000);
   EXPECT_THAT(NamesOf(store_->List("packs/")), ElementsAre("packs/a"));
   EXPECT_GE(store_->NowMs().value(), stored_ms);
   EXPECT_FALSE(fs::exists(Path("packs/.decree-tmp-old")));

@@ -123,8 +123,10 @@ TEST(S3SettingsTest, ParametersComeBeforeSpecificVariablesAndThoseBeforeGeneralO
   const AwsVariables general({{"AWS_ENDPOINT_URL", "general"}, {"AWS_DEFAULT_REGION", "r1"}});
   EXPECT_EQ(AddressOf("b", ""), "https://general/b");
   EXPECT_EQ(MakeS3Settings("b", "", "", "").value().region, "r1");
-  ::setenv("AWS_ENDPOINT_URL_S3", "specific", 1);
-  ::setenv("AWS_REGION", "r2", 1);
+  const AwsVariables both({{"AWS_ENDPOINT_URL", "general"},
+                           {"AWS_DEFAULT_REGION", "r1"},
+                           {"AWS_ENDPOINT_URL_S3", "specific"},
+                           {"AWS_REGION", "r2"}});
   EXPECT_EQ(AddressOf("b", ""), "https://specific/b");
   EXPECT_EQ(MakeS3Settings("b", "", "", "").value().region, "r2");
   EXPECT_EQ(AddressOf("b", "given"), "https://given/b");

@@ -36,6 +36,7 @@ inline std::vector<std::string> NamesOf(const Result<std::vector<ObjectInfo>>& o
   return names;
 }
 
+// NOLINTBEGIN(concurrency-mt-unsafe): no other thread reads the environment.
 // While it lives, these are the only variables that a location sees.
 class AwsVariables {
  public:
@@ -62,5 +63,6 @@ class AwsVariables {
  private:
   std::map<std::string, std::optional<std::string>> before_;
 };
+// NOLINTEND(concurrency-mt-unsafe)
 
 }  // namespace decree::objects

@@ -131,7 +131,7 @@ class HttpClient::Connection {
     while (!parser_->is_done()) {
       StartTransfers();
       if (!loop_.Step()) return GivenUp();
-      if (Status parsed = Parse(); !parsed) return parsed.error();
+      if (const Status parsed = Parse(); !parsed) return parsed.error();
       if (parser_->is_done()) break;
       const std::size_t moved =
           request.body.size() - unsent_body_.size() + parser_->get().body().size();
@@ -286,7 +286,7 @@ Result<HttpResponse> HttpClient::SendOnAnyConnection(const HttpRequest& request)
     const bool kept = connection != nullptr;
     if (!kept) {
       connection = std::make_unique<Connection>(*this);
-      if (Status connected = connection->Connect(); !connected) return connected.error();
+      if (const Status connected = connection->Connect(); !connected) return connected.error();
     }
     Result<HttpResponse> response = connection->Exchange(request);
     if (!response && kept && connection->ClosedWithoutAnswer()) continue;

@@ -34,6 +34,7 @@ struct Setting {
 Setting Choose(Setting given, std::initializer_list<const char*> variables) {
   for (const char* const variable : variables) {
     if (!given.value.empty()) break;
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): Location::Parse runs on the caller's thread.
     const char* const value = std::getenv(variable);
     given = {value == nullptr ? "" : value, variable};
   }
@@ -167,7 +168,7 @@ Result<S3Settings> MakeS3Settings(std::string_view bucket, std::string_view path
                                          {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"});
   if (chosen_endpoint.value.empty()) {
     UseAmazon(settings);
-  } else if (Status used = UseEndpoint(chosen_endpoint, settings); !used) {
+  } else if (const Status used = UseEndpoint(chosen_endpoint, settings); !used) {
     return used.error();
   }
 
@@ -178,7 +179,7 @@ Result<S3Settings> MakeS3Settings(std::string_view bucket, std::string_view path
                                     Variable("AWS_SESSION_TOKEN")};
   settings.credentials.profile = Variable("AWS_PROFILE");
   if (settings.credentials.profile.empty()) settings.credentials.profile = "default";
-  if (Status read = ReadFileSettings(settings); !read) return read.error();
+  if (const Status read = ReadFileSettings(settings); !read) return read.error();
   return settings;
 }
 
