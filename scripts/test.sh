@@ -66,7 +66,16 @@ check_model() {
   build/model-check --scope seal-2
 }
 
-packages() { step "packages" "2 min the first time" scripts/install-deps.sh "$@"; }
+install_packages() {
+  local status=0
+  scripts/install-deps.sh "$@"
+  [[ " $* " =~ \ --(quick|tests)\  ]] || return 0
+  scripts/install-minio.sh >/dev/null || status=$?
+  [[ $status == 77 && ${CI:-} != true ]] || return $status
+  echo "SKIPPED: the cluster test 91_minio.backups_go_to_a_real_s3_server, which needs MinIO"
+}
+
+packages() { step "packages" "2 min the first time" install_packages "$@"; }
 
 # build PRESET DIRECTORY [TARGET...]
 build() { step "$1 build" "5-20 min the first time, on 2 cores" configure_and_build "$@"; }

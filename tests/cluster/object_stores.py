@@ -124,8 +124,11 @@ class Minio(S3Server):
     def make_bucket(self, bucket):
         self._succeed("PUT", f"/{bucket}")
 
-    def put(self, name, data):
-        self._succeed("PUT", f"/{BUCKET}/{name}", body=data)
+    def put(self, name, data, age_s=0):
+        """MinIO takes an object's time from a header that its replication uses."""
+        stored = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() - age_s))
+        self._succeed("PUT", f"/{BUCKET}/{name}", body=data,
+                      unsigned={"x-minio-source-mtime": stored} if age_s else None)
 
     def get(self, name):
         return self._succeed("GET", f"/{BUCKET}/{name}")
@@ -153,12 +156,12 @@ class Minio(S3Server):
                 raise Failure(f"MinIO has ended: {log.read()}")
         return self._call("GET", "/").status == 200
 
-    def _succeed(self, method, path, query=None, body=b""):
-        answer = self._call(method, path, query, body)
+    def _succeed(self, method, path, query=None, body=b"", unsigned=None):
+        answer = self._call(method, path, query, body, unsigned)
         expect(answer.status in (200, 204), f"MinIO: {method} {path}: {answer}")
         return answer.body
 
-    def _call(self, method, path, query=None, body=b""):
+    def _call(self, method, path, query=None, body=b"", unsigned=None):
         path, query = quote(path), urlencode(sorted((query or {}).items()), quote_via=quote)
         now = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
         headers = {"host": f"127.0.0.1:{self.port}",
@@ -174,8 +177,8 @@ class Minio(S3Server):
             signature = hmac.digest(signature, part.encode(), "sha256")
         headers["authorization"] = (f"AWS4-HMAC-SHA256 Credential={ACCESS_KEY}/{scope}, "
                                     f"SignedHeaders={names}, Signature={signature.hex()}")
-        return http_call(self.port, method, f"{path}?{query}" if query else path, body, headers,
-                         timeout=60, tls=self.tls)
+        return http_call(self.port, method, f"{path}?{query}" if query else path, body,
+                         {**headers, **(unsigned or {})}, timeout=60, tls=self.tls)
 
 
 class FaultyS3(S3Server):
