@@ -119,8 +119,8 @@ Status BackupRun::CopyAll() {
   support = ProbeFences();  // the format level may have been raised meanwhile
   if (!support) return support.error();
   if (*support == FenceSupport::kSupported) return CopyCuts(false);
-  report_.whole_transactions =
-      *support == FenceSupport::kNoTransactions || ReadFormatLevel(db_, request_.timeout) == kFirstFormatLevel;
+  report_.whole_transactions = *support == FenceSupport::kNoTransactions ||
+                               ReadFormatLevel(db_, request_.timeout) == kFirstFormatLevel;
   return {};
 }
 

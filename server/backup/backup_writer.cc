@@ -318,21 +318,6 @@ std::uint64_t BackupWriter::SlotOf(std::uint32_t shard) const {
   return done == impl_->done.end() ? 0 : done->second.slot;
 }
 
-std::uint64_t BackupWriter::RecordsOf(std::uint32_t shard) const {
-  const std::lock_guard lock(impl_->mutex);
-  const auto done = impl_->done.find(shard);
-  if (done == impl_->done.end()) return 0;
-  return done->second.lasting.records + done->second.expiring.records;
-}
-
-Status BackupWriter::DropShard(std::uint32_t shard) {
-  {
-    const std::lock_guard lock(impl_->mutex);
-    impl_->done.erase(shard);
-  }
-  return impl_->files->RemoveTree(backup::ShardDirectory(impl_->options.directory, shard));
-}
-
 Result<BackupManifest> BackupWriter::Finish() { return FinishPartial({}); }
 
 // The names of all directories are durable before the manifest is written.

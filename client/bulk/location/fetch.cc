@@ -142,14 +142,23 @@ Result<VerifyReport> VerifyAtLocation(const Repository& repository, const Backup
   if (const Status begun = fetcher.Begin((*scratch)->path(), false); !begun) return begun.error();
   std::mutex mutex;
   VerifyReport report;
+  ShardGaps gaps;
   const Status run = fetcher.Run([&](std::uint32_t shard, Status fetched) {
-    if (!fetched && fetched.error() != Errc::kCorruption) return fetched;
+    std::error_code left_to_the_end;
+    std::filesystem::remove_all((*scratch)->path() + "/shard-" + std::to_string(shard),
+                                left_to_the_end);
+    if (fetched || fetched.error() != Errc::kCorruption) return fetched;
     const std::lock_guard lock(mutex);
-    report.records += fetcher.writer().RecordsOf(shard);
-    if (!fetched) report.damaged[index.shards[shard].id] = fetched.error();
-    return fetcher.writer().DropShard(shard);
+    report.damaged[index.shards[shard].id] = fetched.error();
+    gaps.missing.insert(shard);
+    return Status();
   });
   if (!run) return run.error();
+  const Result<BackupManifest> manifest = fetcher.writer().FinishPartial(gaps);
+  if (!manifest) return manifest.error();
+  for (const BackupShard& shard : manifest->shards) {
+    report.records += shard.lasting.records + shard.expiring.records;
+  }
   return report;
 }
 

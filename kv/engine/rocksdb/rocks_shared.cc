@@ -201,7 +201,7 @@ rocksdb::Options RocksShared::CommonOptions() const {
   options.max_background_jobs = options_.background_threads + 1;
   options.max_open_files = 20;  // the minimum
   options.table_cache_numshardbits = 0;  // each part of the cache would keep one table open
-  options.max_manifest_file_size = std::uint64_t{4} << 20;
+  options.max_manifest_file_size = std::uint64_t{64} << 10;  // each backup copies it whole
   options.manifest_preallocation_size = 0;  // the default takes 4 MiB of disk for each database
   options.paranoid_checks = true;
   options.listeners.push_back(NewRecoveryListener());

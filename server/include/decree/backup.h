@@ -142,8 +142,6 @@ class BackupWriter {
   // what was read stays. kCorruption: what came is damaged. kConflict: the shard has split.
   Status CopyShard(std::uint32_t shard, const BackupSource& source);
   std::uint64_t SlotOf(std::uint32_t shard) const;  // as it was copied last; 0: it was not
-  std::uint64_t RecordsOf(std::uint32_t shard) const;  // likewise
-  Status DropShard(std::uint32_t shard);  // removes its files, as if it had never been copied
   // Once every shard was copied: from now on it is a backup.
   Result<BackupManifest> Finish();
   // The same, once every shard but the missing ones was copied. With gaps it is a partial backup.

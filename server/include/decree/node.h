@@ -231,7 +231,8 @@ class Node {
   // is not empty, another restore runs, or the backup is partial. kNotFound: there is no such
   // backup. kUnauthorized: the credentials or the key file are wrong.
   Status Restore(const std::string& directory, RestoreOptions options = {});
-  Result<RestoreSummary> RestoreAndReport(const std::string& directory, RestoreOptions options = {});
+  Result<RestoreSummary> RestoreAndReport(const std::string& directory,
+                                          RestoreOptions options = {});
 
   // This node's number in its cluster, from 1.
   std::uint32_t id() const;

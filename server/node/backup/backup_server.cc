@@ -12,6 +12,14 @@ namespace {
 constexpr std::size_t kMaxBackupCheckpoints = 8;
 constexpr std::size_t kMaxFencedOpenings = 64;
 constexpr Duration kMaxOpeningWait = 1s;
+// A read uses as much of the transfer rate as its size. Most files of an incremental backup are far
+// smaller than a chunk, but no read is free.
+constexpr std::uint64_t kMinReadBytes = 16 << 10;
+
+std::uint64_t BytesLeft(const store::SnapshotSource& files, const BackupRead& read) {
+  const auto file = std::ranges::find(files.files(), read.file, &store::SnapshotFile::name);
+  return file == files.files().end() ? 0 : file->bytes - std::min(file->bytes, read.offset);
+}
 
 RpcResponse CutGone() { return RefusalOf({Errc::kNotFound, "the cut is gone"}); }
 
@@ -91,8 +99,12 @@ void BackupServer::OpenCut(ReplicaHost& host, std::uint64_t id, RpcReply reply) 
 void BackupServer::Read(const BackupRead& read, RpcReply reply) {
   const CheckpointServer::Checkpoint* checkpoint = checkpoints_.Use(read.id);
   if (checkpoint != nullptr && read.file.empty()) return reply({});
-  const std::uint32_t size =
-      checkpoint == nullptr ? 0 : env_.move_gate(*checkpoint->disk).ChunkBytes(IoPriority::kNormal);
+  std::uint32_t size = 0;
+  if (checkpoint != nullptr && checkpoint->files) {
+    const std::uint64_t chunk = env_.move_gate(*checkpoint->disk).ChunkBytes(IoPriority::kNormal);
+    const std::uint64_t wanted = std::max(BytesLeft(*checkpoint->files, read), kMinReadBytes);
+    size = static_cast<std::uint32_t>(std::min(chunk, wanted));
+  }
   checkpoints_.Read({read.id, read.file, read.offset, size, IoPriority::kNormal}, std::move(reply));
 }
 

@@ -114,6 +114,17 @@ TEST_F(LentFilesTest, FilesAreReadToTheirEndInThePiecesOfMoves) {
   EXPECT_EQ(Read(source, frozen->id + 1, frozen->files[0].name, 0).code, Errc::kNotFound);
 }
 
+TEST_F(LentFilesTest, ASmallFileUsesLittleOfTheTransferRate) {
+  HostNode& source = Source();
+  const auto frozen = Decode<FrozenShard>(Lend(source).body);
+  ASSERT_TRUE(frozen && !frozen->files.empty());
+  const FrozenFile& file = frozen->files[0];
+  ASSERT_LT(file.bytes, 16U << 10);
+  const std::uint64_t taken = source.gate().taken();
+  EXPECT_EQ(Read(source, frozen->id, file.name, 0).body.size(), file.bytes + 8);
+  EXPECT_EQ(source.gate().taken() - taken, 16U << 10);
+}
+
 TEST_F(LentFilesTest, OnlyAFewAreLentAtATime) {
   HostNode& source = Source();
   const std::uint64_t first = Decode<FrozenShard>(Lend(source).body)->id;
