@@ -310,6 +310,8 @@
       "an index goes before its successor has been stored for a day")                             \
   BUG(PRUNE_TRUSTS_DAMAGED_SUCCESSOR, "test", "client/bulk/location/prune.cc",                    \
       "an index goes although no newer one is intact")                                            \
+  BUG(PRUNE_TRUSTS_LATE_SUCCESSOR, "test", "client/bulk/location/prune.cc",                       \
+      "an index goes for a successor that was stored after its deadline")                         \
   BUG(PRUNE_TAKES_YOUNG_PACK, "test", "client/bulk/location/prune.cc",                            \
       "a pack of a running backup goes")                                                          \
   BUG(PRUNE_SKIPS_UNREADABLE_INDEX, "test", "client/bulk/location/prune.cc",                      \

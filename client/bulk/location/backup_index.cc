@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <charconv>
-#include <set>
 #include <utility>
 
 #include "kv/auth/crypto.h"
@@ -67,12 +66,32 @@ bool IsWellFormed(const IndexFile& file, std::size_t overhead) {
 bool IsWellFormed(const BackupIndex& index, std::size_t overhead) {
   for (const IndexShard& shard : index.shards) {
     if (shard.id >= kMaxShards || shard.depth > kMaxDepth) return false;
-    std::set<std::string_view> names;
+    std::vector<std::string_view> names;
     for (const IndexFile& file : shard.files) {
-      if (!IsWellFormed(file, overhead) || !names.insert(file.name).second) return false;
+      if (!IsWellFormed(file, overhead)) return false;
+      names.emplace_back(file.name);
     }
+    std::ranges::sort(names);
+    if (std::ranges::adjacent_find(names) != names.end()) return false;
   }
   return !index.shards.empty() && index.shards.size() <= kMaxShards;
+}
+
+// Like Get, but fails once the sequences need more than `budget` bytes of memory. An entry of 4
+// bytes takes 72 when it is decoded, so the object's size alone is too weak a limit.
+template <class T>
+void GetWithin(Reader& reader, T& value, std::size_t& budget) {
+  if constexpr (codec_detail::IsVector<T>::value) {
+    const std::size_t count = reader.Count();
+    budget -= std::min(budget, count * sizeof(typename T::value_type));
+    if (budget == 0) return reader.Fail();
+    value.resize(count);
+    for (auto& item : value) GetWithin(reader, item, budget);
+  } else if constexpr (HasFields<T>) {
+    value.VisitFields([&](auto&... field) { (GetWithin(reader, field, budget), ...); });
+  } else {
+    Get(reader, value);
+  }
 }
 
 Status CheckKeyId(const std::string& name, std::string_view found, const ObjectCipher& cipher) {
@@ -181,9 +200,13 @@ Result<BackupIndex> DecodeIndex(const BackupId& id, std::string_view object,
   if (!cipher.Decrypt(name, kIndexHeaderBytes, body)) {
     return damaged(" was changed or renamed: it fails authentication");
   }
-  Result<BackupIndex> index = Decode<BackupIndex>(body);
-  if (!index || !IsWellFormed(*index, cipher.overhead())) return damaged(" is malformed");
-  if (index->id != id) return damaged(" holds the index of another backup");
+  Reader reader(body);
+  BackupIndex index;
+  std::size_t budget = 2 * kMaxIndexBytes;
+  GetWithin(reader, index, budget);
+  if (budget == 0) return damaged(" has too many entries");
+  if (!reader.done() || !IsWellFormed(index, cipher.overhead())) return damaged(" is malformed");
+  if (index.id != id) return damaged(" holds the index of another backup");
   return index;
 }
 

@@ -83,9 +83,10 @@ struct BackupIndex {
   std::uint64_t begun_ms = 0;  // what was acknowledged before is in the backup
   bool one_instant = false;
   std::vector<IndexShard> shards;
+  std::uint64_t upload_started_ms = 0;  // by the store's clock, before the base was chosen
 
   std::uint64_t Bytes() const;  // of all files
-  DECREE_FIELDS(id, begun_ms, one_instant, shards)
+  DECREE_FIELDS(id, begun_ms, one_instant, shards, upload_started_ms)
 };
 
 // The encryption of a location's objects, or none.

@@ -51,7 +51,7 @@ std::uint64_t PruneRun::RetentionEndMs(const std::vector<ListedBackup>& backups)
   return std::min(now_ms_, old->id.time_ms + static_cast<std::uint64_t>(kPruneDelay.count()));
 }
 
-// Returns whether the backup is intact.
+// Returns whether the backup is intact, and will stay so.
 Result<bool> PruneRun::Keep(const ListedBackup& backup, const PackListing& packs) {
   ++report_.kept_backups;
   const Result<BackupIndex> index = repository_.ReadIndex(backup);
@@ -68,7 +68,7 @@ Result<bool> PruneRun::Keep(const ListedBackup& backup, const PackListing& packs
     }
   }
   const Status whole = CheckPacks(*index, packs);
-  if (whole) return true;
+  if (whole) return !IsLate(*index, backup) || DECREE_BUG(PRUNE_TRUSTS_LATE_SUCCESSOR);
   report_.problems.emplace_back(Errc::kCorruption, whole.error().detail() + ", so " +
                                                        backup.id.Name() + " cannot be restored");
   return false;

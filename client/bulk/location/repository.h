@@ -6,7 +6,7 @@
 //   2. An expired index goes only once a newer, intact one has been stored for kPruneDelay.
 //   3. A pack goes only if no index names it, and it was kPruneDelay old when the listing began.
 // So the base of a running backup stays, and so do its new packs. All ages are by the store's
-// clock.
+// clock, which may jump ahead, but must not go back by hours while a backup or a prune runs.
 #pragma once
 
 #include <chrono>
@@ -39,6 +39,12 @@ struct ListedBackup {
   std::uint64_t index_bytes = 0;
   std::uint64_t stored_ms = 0;
 };
+
+// Whether the index was stored after its deadline, because its writer was suspended just before.
+// A prune may still be removing its packs, so nothing may depend on it, even if it looks intact.
+inline bool IsLate(const BackupIndex& index, const ListedBackup& listed) {
+  return Elapsed(index.upload_started_ms, listed.stored_ms) > kMaxBackupDuration + kMaxClockSkew;
+}
 
 struct BackupListing {
   std::vector<ListedBackup> backups;  // the newest first

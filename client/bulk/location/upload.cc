@@ -85,9 +85,7 @@ Status Upload::ChooseBase(const std::vector<ListedBackup>& backups) {
     return read;
   }
   if (options_.full || newest.id.cluster != options_.cluster) return {};
-  // Its writer was suspended just before the commit. A prune may be removing its packs right now.
-  const bool late = Elapsed(index->begun_ms, newest.stored_ms) > kMaxBackupDuration + kMaxClockSkew;
-  if (late && !DECREE_BUG(BACKUP_BUILDS_ON_LATE_INDEX)) return {};
+  if (IsLate(*index, newest) && !DECREE_BUG(BACKUP_BUILDS_ON_LATE_INDEX)) return {};
   const Result<PackListing> packs = repository_.ListPacks();
   if (!packs) return packs.error();
   if (!DECREE_BUG(BACKUP_REUSES_MISSING_PACK)) base_status_ = CheckPacks(*index, *packs);
@@ -184,7 +182,8 @@ Result<BackupIndex> Upload::Commit(const CutTimes& cut, std::vector<IndexShard> 
   const BackupIndex index{{order_ms, cut.ended_ms, options_.cluster, id_},
                           cut.begun_ms,
                           cut.one_instant,
-                          std::move(shards)};
+                          std::move(shards),
+                          started_ms_};
   const std::string object = EncodeIndex(index, repository_.options().cipher);
   if (object.size() > kMaxIndexBytes) {
     return Error(Errc::kTooLarge, "the backup's index has " + std::to_string(object.size()) +
