@@ -30,6 +30,7 @@ compaction=${scenario/Split/Compaction}
 core="build-bugs/tests/consensus/consensus_test --gtest_filter="
 store="build-bugs/tests/store/store_test --gtest_filter="
 node="build-bugs/tests/node/node_test --gtest_filter="
+location="build-bugs/tests/backup/backup_test --gtest_filter="
 declare -A tests=(
   [ANY_VOTE]=${core}OwnVoteTest.*
   [TRANSFER_IGNORES_HOLDERS]=${core}ReadLeaseTest.ATransferOutwaits*
@@ -68,6 +69,22 @@ declare -A tests=(
   [NEW_LEADER_RAISES_BACKUP_ALARM]=${scenario/Split/BackupAlarm}ANewLeader*
   [BACKUP_FLAG_DROPPED]=${scenario/Split/BackupAlarm}ALeaderWithout*
   [BACKUP_HIDES_DAMAGE]=${scenario/Split/Repair}ABackupFinds*
+  [LOCATION_CLOCK_TRUSTED]=${location}LocationRandomTest.*
+  [BACKUP_BURIES_OTHER_CLUSTER]=${location}LocationRandomTest.*
+  [BACKUP_BUILDS_ON_OLD_INDEX]=${location}LocationRandomTest.*
+  [BACKUP_REUSES_MISSING_PACK]=${location}LocationRandomTest.*
+  [BACKUP_COMMITS_LATE]=${location}LocationRandomTest.*
+  [BACKUP_TRUSTS_STORE]=${location}LocationRandomTest.*
+  [BACKUPS_SORT_BY_CLOCK]=${location}LocationRandomTest.*
+  [PRUNE_TAKES_BASE]=${location}LocationRandomTest.*
+  [PRUNE_TRUSTS_DAMAGED_SUCCESSOR]=${location}LocationRandomTest.*
+  [PRUNE_TAKES_YOUNG_PACK]=${location}LocationRandomTest.*
+  [PRUNE_SKIPS_UNREADABLE_INDEX]=${location}LocationRandomTest.*
+  [PRUNE_TAKES_PACKS_FIRST]=${location}LocationRandomTest.*
+  [PRUNE_FOLLOWS_CLOCK_JUMP]=${location}LocationRandomTest.*
+  [BACKUP_BUILDS_ON_LATE_INDEX]=${location}PruneTest.NoBackupBuildsOnALate*
+  [PRUNE_TRUSTS_LATE_SUCCESSOR]=${location}PruneTest.ALateIndex*
+  [PRUNE_TRUSTS_SLOW_LISTING]=${location}PruneTest.AListingThatMisses*
   [CUT_LINK_NOT_BYPASSED]=${scenario/Split/Link}RequestsAreRelayed*
   [FOREIGN_KEY_EXPIRES]=${compaction}KeysExpire*
   [FOREIGN_EVENT_KEPT]=$foreign
@@ -101,7 +118,7 @@ declare -A tests=(
 # Each test must pass without its bug and fail with it.
 run_tests() {
   configure_and_build bugs build-bugs decree-sim decreed decree sim_test rebalance_test \
-    consensus_test store_test node_test cli_test embedding_test txn-check >&2
+    consensus_test store_test node_test cli_test embedding_test backup_test txn-check >&2
   DECREE_RELEASE_BUILD=$(scripts/build-release.sh 0.2.0)
   export DECREE_RELEASE=0.2.0 DECREE_RELEASE_BUILD
   local bug command status=0
