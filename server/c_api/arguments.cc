@@ -32,11 +32,8 @@ Result<Options> CopyOptions(const Options* given, std::size_t first_size, std::u
   Options copy{};
   if (given == nullptr) return copy;
   const std::size_t size = given->struct_size;
-  if (size < first_size || size > kMaxOptionsBytes) {
-    return Error(Errc::kInvalidArgument, "struct_size of the options is " + std::to_string(size) +
-                                             "; set it to the size of the struct, " +
-                                             std::to_string(sizeof(Options)));
-  }
+  const Status sized = CheckStructSize(size, first_size, sizeof(Options), "options");
+  if (!sized) return sized.error();
   const std::size_t known = std::min(size, sizeof(Options));
   const auto* bytes = reinterpret_cast<const char*>(given);
   if (std::any_of(bytes + known, bytes + size, [](char byte) { return byte != 0; })) {
@@ -73,6 +70,22 @@ Result<std::chrono::milliseconds> ToTtl(std::uint64_t ttl_ms) {
                                              std::to_string(kMaxTtlMs));
   }
   return std::chrono::milliseconds(static_cast<std::int64_t>(ttl_ms));
+}
+
+Result<std::chrono::system_clock::time_point> ToTime(std::int64_t unix_ms, std::string_view name) {
+  using Time = std::chrono::system_clock::time_point;
+  if (unix_ms < 0) return Error(Errc::kInvalidArgument, std::string(name) + " is negative");
+  // The clock's range ends in the year 2262.
+  constexpr auto kLatest = std::chrono::floor<std::chrono::milliseconds>(Time::duration::max());
+  return Time(std::min(std::chrono::milliseconds(unix_ms), kLatest));
+}
+
+Status CheckStructSize(std::size_t size, std::size_t first_size, std::size_t own_size,
+                       std::string_view name) {
+  if (size >= first_size && size <= kMaxOptionsBytes) return {};
+  return Error(Errc::kInvalidArgument,
+               "struct_size of the " + std::string(name) + " is " + std::to_string(size) +
+                   "; set it to the size of the struct, " + std::to_string(own_size));
 }
 
 Result<ReadOptions> ToOptions(const decree_read_options_t* given) {
@@ -144,6 +157,24 @@ Result<BatchOptions> ToOptions(const decree_batch_options_t* given) {
   BatchOptions options;
   options.timeout = std::chrono::milliseconds(from->timeout_ms);
   if (from->idempotency_key != nullptr) options.idempotency_key = from->idempotency_key;
+  return options;
+}
+
+Result<RestoreOptions> ToOptions(const decree_restore_options_t* given) {
+  const auto from = CopyOptions(given, offsetof(decree_restore_options_t, scratch) + sizeof(char*),
+                                DECREE_RESUME | DECREE_ACCEPT_LOSS | DECREE_OVERWRITE);
+  if (!from) return from.error();
+  const auto at = ToTime(from->at_ms, "at_ms");
+  if (!at) return at.error();
+  const auto prefix = ToKey(from->prefix, from->prefix_size, "prefix");
+  if (!prefix) return prefix.error();
+  RestoreOptions options;
+  options.resume = (from->flags & DECREE_RESUME) != 0;
+  options.accept_loss = (from->flags & DECREE_ACCEPT_LOSS) != 0;
+  options.overwrite = (from->flags & DECREE_OVERWRITE) != 0;
+  if (from->at_ms != 0) options.at = *at;
+  if (from->prefix != nullptr) options.prefix = *prefix;
+  if (from->scratch != nullptr) options.scratch = from->scratch;
   return options;
 }
 

@@ -10,6 +10,7 @@
 
 #include "decree/c.h"
 #include "decree/node.h"
+#include "server/c_api/errors.h"
 
 // NOLINTNEXTLINE(readability-identifier-naming): named by the C header.
 struct decree_t {
@@ -23,6 +24,15 @@ struct decree_snapshot_t {
 };
 
 namespace decree::c_api {
+
+template <class Body>
+int WithNode(decree_t* db, Effect effect, decree_error_t** error, const Body& body) {
+  return Guard(effect, error, [&]() -> Status {
+    if (db == nullptr) return NullArgument("db");
+    if (!db->node) return Error(Errc::kInvalidArgument, "this call needs a store from decree_open");
+    return body(*db->node);
+  });
+}
 
 // A decree_row_t with the bytes that it points to. It cannot be moved, as that would move them.
 class OwnedRow : public decree_row_t {

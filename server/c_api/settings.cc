@@ -112,11 +112,18 @@ constexpr Setting kSettings[] = {
     {"auth_file", ParseField<&NodeOptions::auth_file>},
     {"insecure", ParseField<&NodeOptions::insecure>},
     {"leases", ParseField<&NodeOptions::leases>},
+    {"backup_to", ParseField<&NodeOptions::backup_to>},
+    {"backup_every", ParseField<&NodeOptions::backup_every>},
+    {"backup_keep_all", ParseField<&NodeOptions::backup_keep_all>},
+    {"backup_keep", ParseField<&NodeOptions::backup_keep>},
+    {"restore_if_new", ParseField<&NodeOptions::restore_if_new>},
 };
 
 Status ParseSetting(std::string_view text, NodeOptions& options) {
   const auto invalid = [text](const std::string& problem) {
-    return Error(Errc::kInvalidArgument, "setting \"" + std::string(text) + "\": " + problem);
+    const std::size_t url = text.find("://");  // the rest of it may hold a secret
+    const std::string shown = std::string(text.substr(0, url)) + (url == text.npos ? "" : "://...");
+    return Error(Errc::kInvalidArgument, "setting \"" + shown + "\": " + problem);
   };
   const std::size_t equals = text.find('=');
   if (equals == std::string_view::npos) return invalid("expected name=value");

@@ -11,18 +11,6 @@
 #include "server/c_api/settings.h"
 
 namespace decree::c_api {
-namespace {
-
-template <class Body>
-int WithNode(decree_t* db, Effect effect, decree_error_t** error, const Body& body) {
-  return Guard(effect, error, [&]() -> Status {
-    if (db == nullptr) return NullArgument("db");
-    if (!db->node) return Error(Errc::kInvalidArgument, "this call needs a store from decree_open");
-    return body(*db->node);
-  });
-}
-
-}  // namespace
 
 // Functions with C linkage are the same in every namespace.
 extern "C" {
@@ -89,29 +77,6 @@ int decree_wait_ready(decree_t* db, uint32_t timeout_ms, decree_error_t** error)
 
 int decree_read_keys_again(decree_t* db, decree_error_t** error) {
   return WithNode(db, Effect::kNone, error, [](Node& node) { return node.ReadKeysAgain(); });
-}
-
-int decree_backup(decree_t* db, const char* directory, decree_error_t** error) {
-  return WithNode(db, Effect::kNone, error, [&](Node& node) {
-    return directory == nullptr ? NullArgument("directory") : node.Backup(directory);
-  });
-}
-
-int decree_restore(decree_t* db, const char* directory, decree_error_t** error) {
-  return decree_restore_with_flags(db, directory, 0, error);
-}
-
-int decree_restore_with_flags(decree_t* db, const char* directory, uint32_t flags,
-                              decree_error_t** error) {
-  return WithNode(db, Effect::kWrite, error, [&](Node& node) -> Status {
-    if (directory == nullptr) return NullArgument("directory");
-    if ((flags & ~uint32_t{DECREE_RESUME | DECREE_ACCEPT_LOSS}) != 0) {
-      return Error(Errc::kInvalidArgument,
-                   "a restore accepts only DECREE_RESUME and DECREE_ACCEPT_LOSS");
-    }
-    return node.Restore(directory,
-                        {(flags & DECREE_RESUME) != 0, (flags & DECREE_ACCEPT_LOSS) != 0});
-  });
 }
 
 void decree_close(decree_t* db) {

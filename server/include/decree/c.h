@@ -56,14 +56,17 @@ enum decree_code {
 
 // Bits of the `flags` fields. Each is valid only in the options named here.
 enum decree_flag {
-  DECREE_IF_ABSENT = 1,     // write: only if the key does not exist
-  DECREE_IF_PRESENT = 2,    // write: only if the key exists
-  DECREE_STALE = 4,         // read, scan: any replica may answer, and may miss recent writes
-  DECREE_REVERSE = 8,       // scan: in descending key order
-  DECREE_KEYS_ONLY = 16,    // scan: without values
-  DECREE_IF_VERSION = 32,   // write: an `if_version` of 0 means that the key must not exist
-  DECREE_RESUME = 64,       // restore: continue an interrupted one
-  DECREE_ACCEPT_LOSS = 128  // restore: accept a partial backup; recover: perform it
+  DECREE_IF_ABSENT = 1,      // write: only if the key does not exist
+  DECREE_IF_PRESENT = 2,     // write: only if the key exists
+  DECREE_STALE = 4,          // read, scan: any replica may answer, and may miss recent writes
+  DECREE_REVERSE = 8,        // scan: in descending key order
+  DECREE_KEYS_ONLY = 16,     // scan: without values
+  DECREE_IF_VERSION = 32,    // write: an `if_version` of 0 means that the key must not exist
+  DECREE_RESUME = 64,        // restore: continue an interrupted one
+  DECREE_ACCEPT_LOSS = 128,  // restore: accept a partial backup; recover: perform it
+  DECREE_OVERWRITE = 256,    // restore of a prefix: replace existing keys
+  DECREE_FULL = 512,         // backup: share no files with an earlier one
+  DECREE_TAKE_OVER = 1024    // backup: the location's newest one may be another cluster's
 };
 
 typedef struct decree_t decree_t;                    // an embedded store, or a client of a cluster
@@ -144,6 +147,27 @@ struct decree_snapshot_options_t {
 };
 typedef struct decree_snapshot_options_t decree_snapshot_options_t;  // see the struct
 
+// Options of decree_restore_with_options.
+struct decree_restore_options_t {
+  size_t struct_size;   // sizeof this struct
+  uint32_t flags;       // DECREE_RESUME, DECREE_ACCEPT_LOSS, DECREE_OVERWRITE
+  int64_t at_ms;        // as for decree_restore_at; 0: the location's newest backup
+  const char* prefix;   // only these keys, into a store that may be in use; NULL: a whole restore
+  size_t prefix_size;   // in bytes
+  const char* scratch;  // where a location's backup is fetched to; NULL: the store's directory
+};
+typedef struct decree_restore_options_t decree_restore_options_t;  // see the struct
+
+// What a restore has done. The caller sets struct_size, and the library the other fields.
+struct decree_restore_summary_t {
+  size_t struct_size;  // sizeof this struct
+  int64_t time_ms;     // Unix time of the backup; for a directory, of its start
+  uint64_t records;    // restored
+  uint64_t skipped;    // with a prefix, because their keys exist
+  uint64_t expired;    // since the backup, and so not restored
+};
+typedef struct decree_restore_summary_t decree_restore_summary_t;  // see the struct
+
 // The library's release, such as "0.1.0". The string is static.
 const char* decree_version(void);
 // The name of a code, such as "not_found", or "unknown_code". The string is static.
@@ -179,12 +203,25 @@ int decree_wait_ready(decree_t* db, uint32_t timeout_ms, decree_error_t** error)
 // DECREE_INVALID_ARGUMENT names a file that cannot be used; what was read from it before stays.
 int decree_read_keys_again(decree_t* db, decree_error_t** error);
 // Backs up an embedded store's whole cluster into a new directory, as `decree backup` does.
+// Here and below, `directory` may also be the URL of a location (docs/scheduled-backups.md).
 int decree_backup(decree_t* db, const char* directory, decree_error_t** error);
+// The same with DECREE_FULL or DECREE_TAKE_OVER.
+int decree_backup_with_flags(decree_t* db, const char* directory, uint32_t flags,
+                             decree_error_t** error);
 // Restores a backup into an empty embedded store, as `decree restore` does.
 int decree_restore(decree_t* db, const char* directory, decree_error_t** error);
 // The same with DECREE_RESUME or DECREE_ACCEPT_LOSS.
 int decree_restore_with_flags(decree_t* db, const char* directory, uint32_t flags,
                               decree_error_t** error);
+// The same from a location's newest backup that is not from after the Unix time `unix_ms`.
+// DECREE_NOT_FOUND if there is none.
+int decree_restore_at(decree_t* db, const char* url, int64_t unix_ms, uint32_t flags,
+                      decree_error_t** error);
+// Any restore. That of a prefix keeps existing keys unless DECREE_OVERWRITE is set, deletes
+// nothing, and is not atomic. `summary` may be NULL.
+int decree_restore_with_options(decree_t* db, const char* directory,
+                                const decree_restore_options_t* options,
+                                decree_restore_summary_t* summary, decree_error_t** error);
 // Stops an embedded store and frees `db`. No other call on `db` may be running.
 void decree_close(decree_t* db);
 
