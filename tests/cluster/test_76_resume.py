@@ -34,9 +34,12 @@ OPTIONS = {
         "--stale": None},  # excludes --resume
     "backup": {
         "--base": ["base"], "--full": [],
+        "--take-over": None,  # only for a location, whose backups are not resumed
         "--partial": None},  # each run copies all shards again
     "restore": {
-        "--resume": None,
+        "--resume": None, "--scratch": None,
+        # A restore saves no state. Its hint repeats these: see test_88_locations.py.
+        "--at": None, "--prefix": None, "--hex": None, "--overwrite": None,
         "--accept-loss": None, "--partial": None},  # a run that needs it is refused without it
 }
 
