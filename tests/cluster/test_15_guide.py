@@ -9,14 +9,15 @@ from certificates import Authority
 from harness import expect, http_call, wait_until
 from manual_shell import (ROOT, Shell, commands_of, commands_within, follow_getting_started, manual,
                           output_of, section_of)
+from object_stores import FaultyS3
 
 PAGES = ("getting-started", "http-api", "cli", "import-export", "configuration", "errors",
          "deployment", "operations", "upgrades", "backup-and-recovery", "monitoring", "security",
-         "transactions", "cpp")
+         "transactions", "cpp", "scheduled-backups")
 
 # Values for the placeholders of commands within sentences.
 MEANT = {"--to NODE": "--to 2", "NODE": "1", "SHARD": "0", "ID": "1", "NAME": "app",
-         "COMMAND": "get", "FILE": "records", "DIR": "backups"}
+         "COMMAND": "get", "FILE": "records", "DIR": "backups", "URL": "file://$PWD/location"}
 
 
 def test_backups(cluster):
@@ -38,6 +39,32 @@ def test_backups(cluster):
         expect("20 records in 16 shards, read back and equal" in restored, restored)
     finally:
         shell.end()
+
+
+def test_scheduled_backups(cluster):
+    shell, page = Shell(cluster), manual("scheduled-backups")
+    with FaultyS3() as s3:
+        shell.environment.update(s3.environment, URL=s3.url("shop"))
+        try:
+            shell.follow(page, "## Set up backups")
+            before = shell.run("build/decree scan")
+            shell.run("build/decree rebalance set move_rate_bytes_per_s 1234567")
+            shell.run("build/decree token add shop")
+            newest = shell.run('build/decree backups list "$URL"').splitlines()[-1].split()[0]
+            translate = shell.translate
+            shell.translate = lambda line: re.sub(r"--at \S+", f"--at {newest}", translate(line))
+            shell.follow(page, "## Undo a delete")
+            expect(shell.run("build/decree scan") == before, "the deleted keys are back")
+            shell.run('build/decree backup "$URL"')
+            shell.end()
+            shell.follow(page, "## Rebuild after losing every node")
+            expect(shell.run("build/decree scan") == before, "the new cluster has the keys")
+            state = shell.run("build/decree -o json rebalance status; build/decree token list")
+            expect("1234567" not in state and "shop" not in state, f"these are no keys: {state}")
+            shell.follow(page, "### Encryption")
+            shell.follow(page, "## Retention")
+        finally:
+            shell.end()
 
 
 def test_the_walk(cluster):

@@ -31,6 +31,8 @@ def test_json_has_the_documented_fields(cluster):
     with open(batch, "w", encoding="utf-8") as file:
         file.write('{"ops":[{"op":"put","key":"b","value":"1"}]}')
     backup = cluster.path("backup")
+    location = "file://" + cluster.path("location")
+    cluster.cli("backup", location, node=cluster.nodes[0])
     snapshot = cluster.nodes[0].call("POST", "/v1/snapshots", b"").json()["id"]
     commands = {"snapshot release": [snapshot],
                 "put": ["k", "v"], "cas": ["k", "v", "w"], "get": ["k"], "scan": [],
@@ -38,7 +40,9 @@ def test_json_has_the_documented_fields(cluster):
                 "check": [], "backup": [backup], "backup verify": [backup], "restore": [backup],
                 "del": ["k"], "token new": ["app"], "token add": ["app"], "compact": [],
                 "upgrade finalize": [], "add": ["n", "1"], "touch": ["n", "--ttl", "1h"],
-                "scan --count": [], "del --prefix": ["n"], "node list": []}
+                "scan --count": [], "del --prefix": ["n"], "node list": [],
+                "backups list": [location], "backups fetch": [location, cluster.path("fetched")],
+                "backups prune": [location, "--keep", "1d"]}
     documented = _documented()
     expect(set(documented) == {*commands, "watch", "dev"}, f"{documented}")
     for command, arguments in commands.items():

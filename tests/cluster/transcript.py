@@ -16,6 +16,7 @@ _VARYING = (
     r"127\.0\.0\.1:\d+",
     r"\b\d+(?:\.\d+)? (?:B|KiB|MiB|GiB|TiB)\b",
     r"\b\d+(?:\.\d+)? (?:ms|s)\b",
+    r"\b\d{4}-\d\d-\d\dT[\d:.]+Z",
     r"\b[0-9a-f]{13,}\b",  # ids, digests and times
 )
 
