@@ -12,6 +12,7 @@ namespace {
 constexpr std::size_t kMaxBackupCheckpoints = 8;
 constexpr std::size_t kMaxFencedOpenings = 64;
 constexpr Duration kMaxOpeningWait = 1s;
+constexpr Duration kCheckpointSpaceInterval = 500ms;
 // A read uses as much of the transfer rate as its size. Most files of an incremental backup are far
 // smaller than a chunk, but no read is free.
 constexpr std::uint64_t kMinReadBytes = 16 << 10;
@@ -38,6 +39,38 @@ bool BackupServer::Admit(const ReplicaHost& host, bool fenced) {
   return open + opening_ < kMaxBackupCheckpoints &&
          gate.Take(env_.executor().Now(), gate.ChunkBytes(IoPriority::kNormal), IoPriority::kNormal,
                    kMaxOpeningWait);
+}
+
+std::uint64_t BackupServer::Add(CheckpointServer::Checkpoint checkpoint) {
+  if (!pressures_.contains(checkpoint.disk)) {
+    pressures_[checkpoint.disk] = checkpoint.disk->space().pressure;
+  }
+  const std::uint64_t id = checkpoints_.Add(std::move(checkpoint));
+  WatchSpace();
+  return id;
+}
+
+void BackupServer::WatchSpace() {
+  if (pressures_.empty() || std::exchange(watching_space_, true)) return;
+  env_.executor().RunAt(env_.executor().Now() + kCheckpointSpaceInterval, [this] {
+    watching_space_ = false;
+    CloseWhereSpaceRanShort();
+    WatchSpace();
+  });
+}
+
+// A backup to a slow store holds its checkpoints for hours, and writes must not be refused for the
+// files that these keep. The backup takes new ones. So a disk that stays full can be backed up.
+void BackupServer::CloseWhereSpaceRanShort() {
+  std::map<const store::Disk*, store::SpacePressure> measured;
+  for (const auto& [id, checkpoint] : checkpoints_.open()) {
+    if (measured.contains(checkpoint.disk)) continue;
+    measured[checkpoint.disk] = checkpoint.disk->space().pressure;
+  }
+  for (const auto& [disk, pressure] : measured) {
+    if (pressure > pressures_.at(disk)) checkpoints_.DropDisk(*disk);
+  }
+  pressures_ = std::move(measured);
 }
 
 void BackupServer::Open(ReplicaHost& host, ViewPinner& pinner, const BackupOpen& open,
@@ -69,7 +102,7 @@ void BackupServer::Open(ReplicaHost& host, ViewPinner& pinner, const BackupOpen&
     DECREE_CHECK(opening_ > 0);
     --opening_;
     if (!files) return reply(RefusalOf(files.error()));
-    reply(ResponseOf(checkpoints_.Add({key, disk, *files, fenced}), files->get()));
+    reply(ResponseOf(Add({key, disk, *files, fenced}), files->get()));
   };
   host.sender().Open(ReplicaId{}, std::move(done));
 }
@@ -77,8 +110,7 @@ void BackupServer::Open(ReplicaHost& host, ViewPinner& pinner, const BackupOpen&
 void BackupServer::AddCut(const ReplicaHost& host, std::shared_ptr<store::RowCut> cut,
                           const RpcReply& reply) {
   checkpoints_.RandomizeIds();
-  reply(ResponseOf(checkpoints_.Add({host.key(), &host.disk(), nullptr, true, std::move(cut)}),
-                   nullptr));
+  reply(ResponseOf(Add({host.key(), &host.disk(), nullptr, true, std::move(cut)}), nullptr));
 }
 
 // Not throttled, because a cut takes more memory the longer it waits.

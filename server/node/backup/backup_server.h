@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 
 #include "kv/api/backup.h"
@@ -30,12 +31,18 @@ class BackupServer {
 
  private:
   bool Admit(const ReplicaHost& host, bool fenced);
+  std::uint64_t Add(CheckpointServer::Checkpoint checkpoint);
+  void WatchSpace();
+  void CloseWhereSpaceRanShort();
   void OpenCut(ReplicaHost& host, std::uint64_t id, RpcReply reply);
   RpcResponse ResponseOf(std::uint64_t id, const store::SnapshotSource* files) const;
 
   HostEnv& env_;
   CheckpointServer checkpoints_;
   std::size_t opening_ = 0;  // checkpoints that are being made
+  // Of each disk that has checkpoints, as it was last measured.
+  std::map<const store::Disk*, store::SpacePressure> pressures_;
+  bool watching_space_ = false;
 };
 
 }  // namespace decree::node

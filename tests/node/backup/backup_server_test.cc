@@ -125,6 +125,17 @@ TEST_F(LentFilesTest, ASmallFileUsesLittleOfTheTransferRate) {
   EXPECT_EQ(source.gate().taken() - taken, 16U << 10);
 }
 
+TEST_F(LentFilesTest, FilesAreTakenBackWhenTheirDiskRunsShortOfSpace) {
+  HostNode& source = Source();
+  const std::uint64_t early = Decode<FrozenShard>(Lend(source).body)->id;
+  source.disk->SetPressure(store::SpacePressure::kFull);
+  cluster_.executor().RunFor(1s);
+  EXPECT_EQ(Read(source, early, "", 0).code, Errc::kNotFound);
+  const std::uint64_t late = Decode<FrozenShard>(Lend(source).body)->id;
+  cluster_.executor().RunFor(10s);
+  EXPECT_EQ(Read(source, late, "", 0).code, Errc::kOk) << "a full disk can be backed up";
+}
+
 TEST_F(LentFilesTest, OnlyAFewAreLentAtATime) {
   HostNode& source = Source();
   const std::uint64_t first = Decode<FrozenShard>(Lend(source).body)->id;
