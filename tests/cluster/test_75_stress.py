@@ -7,7 +7,7 @@ import sys
 
 from harness import Failure, expect
 from load import kv
-from stress_lib import checks, data, operations, writes
+from stress_lib import checks, data, locations, operations, writes
 from stress_lib.life import Life
 from stress_lib.model import Expiry, History, Interval, Model, count_bounds, differences
 from stress_lib.plan import Plan, make_plan
@@ -58,8 +58,10 @@ def test_a_wrong_snapshot_or_backup_is_noticed(cluster):
         life.store.request("DELETE", kv(_KEY), statuses=(204,))
         operations.snapshot(life, rng, "")
         operations.backup(life, rng)
+        locations.upload(life, rng)
         _expect_failure("1 missing", life.check_snapshots, rng)
         _expect_failure("1 missing", operations.check_backup, life, rng, life.backups[0])
+        _expect_failure("1 missing", locations.check_backups, life, rng)
         life.store.request("DELETE", f"/v1/snapshots/{life.snapshots[0].id}", statuses=(204,))
         _expect_failure("without a disturbance", life.check_snapshots, rng)
 

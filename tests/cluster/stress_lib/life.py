@@ -5,7 +5,7 @@ import random
 import time
 from concurrent import futures
 
-from stress_lib import checks, operations, resources
+from stress_lib import checks, locations, operations, resources
 from stress_lib.model import History, Interval, Model
 from stress_lib.readers import Readers
 from stress_lib.steps import EXCLUSIVE_KINDS, STEPS
@@ -22,7 +22,8 @@ class Life:
         self.store = None
         self.stores = []  # including the earlier ones, and those that only check a backup
         self.snapshots = []
-        self.backups = []
+        self.backups = []  # in directories
+        self.location = locations.Location(folder, plan.seed)
         self.readers = Readers(None, None, (), 0)
         self.journal = []  # a line for each step that has begun
         self._began = time.monotonic()
@@ -74,9 +75,9 @@ class Life:
                                       body, statuses=statuses)
         return self.store.request(method, path, body, {"Idempotency-Key": str(sequence)}, statuses)
 
-    def existing(self, keys):
+    def existing(self, keys, model=None):
         """The values of those of these keys that exist. It first lets their short TTLs end."""
-        model = self.model.only(keys)
+        model = (model or self.model).only(keys)
         ends = [expiry.latest for expiry in model.expiries.values() if expiry.ttl_s < max(TTLS_S)]
         time.sleep(max(0, max(ends, default=0) - time.time() + 0.01))
         return model.delete(model.expired(Interval(time.time(), time.time()))).values
@@ -141,8 +142,9 @@ class Life:
         self.note("read everything back")
         self.end_store(rng)
         for taken in self.backups:
-            self.note(f"verify and restore {os.path.basename(taken.directory)}")
+            self.note(f"verify and restore {os.path.basename(taken.source)}")
             operations.check_backup(self, rng, taken)
+        locations.check_backups(self, rng)
         return True
 
     def close(self):

@@ -42,6 +42,11 @@ class Model:
             expiries.update(dict.fromkeys(values, expiry))
         return Model({**self.values, **values}, expiries)
 
+    def merged(self, other):
+        """With the keys of `other`, and their TTLs."""
+        model = self.put(other.values)
+        return Model(model.values, {**model.expiries, **other.expiries})
+
     def delete(self, keys):
         return self.only(self.values.keys() - keys)
 

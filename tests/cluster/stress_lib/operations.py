@@ -16,7 +16,12 @@ _MAX_SNAPSHOTS = 3
 _MAX_BACKUPS = 2
 _MAX_SPLITS = 3
 
-Backup = collections.namedtuple("Backup", "directory model")
+
+class Backup(collections.namedtuple("Backup", "source model flags", defaults=((),))):
+    """`source` is a directory or a location's URL."""
+
+    def arguments(self):
+        return (self.source, *self.flags)
 
 
 def verify(life, rng):
@@ -100,10 +105,10 @@ def backup(life, rng, full=False, interrupted=False):
 def _restore_into(store, taken, interrupt=None):
     """Returns the history of the restored store."""
     began = time.monotonic()
-    store.run("backup", "verify", taken.directory)
-    if not interrupt or store.run_once("restore", taken.directory, interrupt=interrupt).returncode:
-        store.run("restore", taken.directory, *(("--resume",) if interrupt else ()),
-                  again=("--resume",))
+    store.run("backup", "verify", *taken.arguments())
+    command = ("restore", *taken.arguments())
+    if not interrupt or store.run_once(*command, interrupt=interrupt).returncode:
+        store.run(*command, *(("--resume",) if interrupt else ()), again=("--resume",))
     return History(taken.model.restored(time.monotonic() - began))
 
 
@@ -120,13 +125,17 @@ def draw_restore(planner):
 
 
 def restore(life, rng, shape, interrupted):
-    """The life goes on in a new store, which begins with a restore of the old one's backup."""
     backup(life, rng)
+    replace_store(life, rng, life.backups.pop(), shape, interrupted)
+
+
+def replace_store(life, rng, taken, shape, interrupted):
+    """The life goes on in a new store, which begins with a restore of the old one's backup."""
     kinds = life.readers.kinds
     life.end_store(rng)
     life.begin_store(shape)
     interrupt = (rng.uniform(0.02, 0.5), signal.SIGINT) if interrupted else None
-    life.history = _restore_into(life.store, life.backups.pop(), interrupt)
+    life.history = _restore_into(life.store, taken, interrupt)
     life.replace_readers(kinds, rng)
 
 

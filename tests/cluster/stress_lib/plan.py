@@ -114,7 +114,7 @@ def make_plan(seed, required=(), without=()):
     def complete_disturbance():
         """A disturbance with a delay needs a step that it can overlap."""
         if steps and steps[-1].arguments.get("delay_s") is not None:
-            add(Kind.LOAD, "verify", "compact", "backup", "split")
+            add(Kind.LOAD, "verify", "compact", "backup", "upload", "split")
 
     can_load = any(step.kind == Kind.LOAD and step.feature in planner.features
                    for step in STEPS.values())
@@ -128,11 +128,14 @@ def make_plan(seed, required=(), without=()):
         else:
             for _ in range(rng.randint(1, 4)):
                 add(Kind.LOAD, Kind.WRITE)
+        add("upload", chance=0.7)
         for _ in range(rng.randint(2, 4)):
             add(Kind.OPERATION, Kind.MEMBERSHIP, Kind.DISTURBANCE)
+    add("prefix_restore", chance=0.7)
     add("space", chance=0.7)
     # The last check also covers what a compaction makes of the final state, beside a snapshot.
     add("snapshot", chance=0.7)
     add("compact")
+    add("upload")
     complete_disturbance()
     return Plan(seed, planner.features, shape, steps)

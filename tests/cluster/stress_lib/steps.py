@@ -2,7 +2,7 @@
 import collections
 import enum
 
-from stress_lib import damage, faults, imports, operations, resources, salvage, writes
+from stress_lib import damage, faults, imports, locations, operations, resources, salvage, writes
 
 # feature    A life enables a random subset of the features. None is always enabled.
 # kind       Where a plan puts it.
@@ -42,6 +42,8 @@ STEPS = {
     "touches": Step("ttl", Kind.WRITE, 1.5, writes.draw_touches, writes.touches),
     "transactions": Step("transactions", Kind.WRITE, 3, writes.draw_transactions,
                          writes.transactions),
+    "prefix_restore": Step("prefix_restores", Kind.WRITE, 3, locations.draw_prefix_restore,
+                           locations.prefix_restore),
     "verify": Step(None, Kind.OPERATION, 0.5, _no_arguments, operations.verify),
     "snapshot": Step("snapshots", Kind.OPERATION, 4, operations.draw_snapshot, operations.snapshot),
     "release_snapshot": Step("snapshots", Kind.OPERATION, 0.5, _no_arguments,
@@ -50,10 +52,13 @@ STEPS = {
     "compact": Step("compactions", Kind.OPERATION, 5, operations.draw_compact, operations.compact),
     "idle": Step("idle", Kind.OPERATION, 2, operations.draw_idle, operations.idle),
     "backup": Step("backups", Kind.OPERATION, 2, operations.draw_backup, operations.backup),
+    "upload": Step("locations", Kind.OPERATION, 3, locations.draw_upload, locations.upload),
     "split": Step("splits", Kind.OPERATION, 2, operations.draw_split, operations.split),
     "disk_drain": Step("drains", Kind.OPERATION, 1, operations.draw_disk_drain,
                        operations.disk_drain),
     "restore": Step("restores", Kind.MEMBERSHIP, 1, operations.draw_restore, operations.restore),
+    "location_restore": Step("locations", Kind.MEMBERSHIP, 1, operations.draw_restore,
+                             locations.restore),
     "join": Step("joins", Kind.MEMBERSHIP, 2, operations.draw_join, operations.join),
     "drain": Step("drains", Kind.MEMBERSHIP, 2, operations.draw_drain, operations.drain),
     "space": Step("space", Kind.MEMBERSHIP, 3, resources.draw_space, resources.space),
