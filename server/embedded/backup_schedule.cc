@@ -54,25 +54,38 @@ std::chrono::milliseconds BackupSchedule::Step() {
   return std::chrono::ceil<std::chrono::milliseconds>(Clock::now() - started) + retry_after_;
 }
 
+// A backup that failed because the store damaged its index is listed too. It must not count.
+Result<std::optional<bulk::BackupId>> BackupSchedule::NewestReadable(
+    const bulk::Repository& repository, const std::vector<bulk::ListedBackup>& backups) const {
+  for (const bulk::ListedBackup& backup : backups) {
+    if (backup.id.cluster != host_.cluster().value) continue;
+    if (backup.id == own_last_) return own_last_;
+    const Result<bulk::BackupIndex> index = repository.ReadIndex(backup);
+    if (index) return std::optional(backup.id);
+    const bool this_object = index.error() == Errc::kCorruption || index.error() == Errc::kNotFound;
+    if (!this_object) return index.error();
+  }
+  return std::optional<bulk::BackupId>();
+}
+
 Result<std::chrono::milliseconds> BackupSchedule::BackUpIfDue(const bulk::Repository& repository) {
   const Clock::time_point started = Clock::now();
   const Result<bulk::BackupListing> listing = repository.ListBackups();
   if (!listing) return listing.error();
-  const std::vector<bulk::ListedBackup>& backups = listing->backups;
-  const auto own = std::ranges::find(backups, host_.cluster().value,
-                                     [](const auto& backup) { return backup.id.cluster; });
+  const auto readable = NewestReadable(repository, listing->backups);
+  if (!readable) return readable.error();
+  const std::optional<bulk::BackupId>& own = *readable;
   // A time in the future comes from a wrong clock. It must neither delay a backup nor hide an
   // alarm.
   const std::uint64_t now_ms = bulk::WallMsNow();
-  const bool known =
-      own != backups.end() && bulk::Elapsed(now_ms, own->id.time_ms) <= bulk::kMaxClockSkew;
-  host_.Update([&](node::BackupState& state) { state.time_ms = known ? own->id.time_ms : 0; });
-  if (known && own == backups.begin()) {
+  const std::uint64_t time_ms =
+      own && bulk::Elapsed(now_ms, own->time_ms) <= bulk::kMaxClockSkew ? own->time_ms : 0;
+  host_.Update([time_ms](node::BackupState& state) { state.time_ms = time_ms; });
+  if (time_ms != 0 && own == listing->backups.front().id) {
     // Our own backup's age counts from its start, so that they begin at even intervals.
     const std::chrono::milliseconds age =
-        own->id == own_last_
-            ? std::chrono::ceil<std::chrono::milliseconds>(started - own_last_started_)
-            : bulk::Elapsed(own->id.time_ms, now_ms);
+        own == own_last_ ? std::chrono::ceil<std::chrono::milliseconds>(started - own_last_started_)
+                         : bulk::Elapsed(time_ms, now_ms);
     if (age.count() >= 0 && age < settings_.every) return settings_.every - age;
   }
   const Result<bulk::LocationBackupReport> report = host_.BackUp(repository, false);

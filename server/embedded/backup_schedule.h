@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <optional>
+#include <vector>
 
 #include "client/bulk/location/repository.h"
 #include "server/embedded/backup_host.h"
@@ -22,6 +23,9 @@ class BackupSchedule {
  private:
   using Clock = std::chrono::steady_clock;
 
+  // Of this cluster's backups.
+  Result<std::optional<bulk::BackupId>> NewestReadable(
+      const bulk::Repository& repository, const std::vector<bulk::ListedBackup>& backups) const;
   // Returns the time until the next one.
   Result<std::chrono::milliseconds> BackUpIfDue(const bulk::Repository& repository);
   void PruneIfDue(const bulk::Repository& repository);

@@ -183,6 +183,29 @@ def test_a_failing_store_raises_the_alarm_with_its_cause(cluster):
             s3.fault = None
 
 
+def test_an_index_that_cannot_be_read_is_no_backup(cluster):
+    with FaultyS3() as s3:
+        schedule(cluster, s3.url(), s3.environment)
+        node = cluster.first(1)
+        await_backup(node)
+        intact = set()
+        s3.affects = lambda method, name: method == "GET" and name not in intact
+        with s3.lock:
+            intact.update(s3.objects)
+            s3.fault = "corrupt"
+        damaged_from_ms = time.time() * 1000
+        for restarted in (False, True):
+            until("three failures", lambda: metric(node, "decree_backup_failures_total") >= 3)
+            time_ms = status(node)["backup"]["time"]
+            expect(0 < time_ms <= damaged_from_ms, f"a damaged backup counts: {status(node)}")
+            until("the alarm", lambda: "checksum" in (alarm(node) or ""))
+            if not restarted:
+                node.kill()
+                node.start()
+        s3.fault = None
+        await_backup(node)
+
+
 def test_a_hanging_store_delays_neither_clients_nor_a_stop(cluster):
     with FaultyS3() as s3:
         schedule(cluster, s3.url(), s3.environment)
