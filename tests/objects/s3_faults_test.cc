@@ -363,7 +363,7 @@ TEST_F(S3FaultsTest, TlsSendsAndChecksTheHostName) {
 TEST_F(S3FaultsTest, ThreadsShareAStore) {
   ObjectStore& store = Serve([](MockPeer& peer) {
     const bool intact =
-        peer.ReadBody() == "abc" &&
+        peer.ReadBody() == "abc" && peer.Has("x-amz-sdk-checksum-algorithm: SHA256\r\n") &&
         peer.Has("x-amz-checksum-sha256: ungWv48Bz+pBQUDeXa4iI7ADYaOWF3qctBD/YfIAFa0=\r\n");
     peer.Send(Response(intact ? 200 : 400));
   });

@@ -114,6 +114,7 @@ class S3Store final : public ObjectStore {
     if (Status agrees = CheckClock(); !agrees) return agrees;
     Call call = ObjectCall("PUT", "write", name, bytes);
     if (settings_.send_checksum) {
+      call.request.headers["x-amz-sdk-checksum-algorithm"] = "SHA256";
       call.request.headers["x-amz-checksum-sha256"] = ToBase64(call.request.body_sha256);
     }
     return NotFoundAsUnavailable(Run(call, ExpectNoContent));

@@ -37,7 +37,7 @@ struct S3Settings {
   std::string region;
   std::string ca_file;  // absolute; empty: the system's
   CredentialSources credentials;
-  // Amazon requires a checksum header under Object Lock. Some other stores refuse one.
+  // Amazon requires a checksum and its algorithm under Object Lock. Some other stores refuse them.
   bool send_checksum = false;
 };
 
