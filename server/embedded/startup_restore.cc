@@ -58,7 +58,10 @@ Status StartupRestore::Step() {
   if (listing->backups.empty() && (fetched_id_ || restored_)) {
     return Error(Errc::kUnavailable, location_.name() + " has lost its backups during the restore");
   }
-  if (!listing->backups.empty() && std::ranges::none_of(listing->backups, is_own)) {
+  if (listing->backups.empty()) {
+    host_.Log(LogLevel::kInfo,
+              "--restore-if-new: " + location_.name() + " holds no backup, so nothing is restored");
+  } else if (std::ranges::none_of(listing->backups, is_own)) {
     if (!host_.LeadsPlacement()) {
       fetched_.reset();
       // Without a quorum nobody restores, and that is an error.

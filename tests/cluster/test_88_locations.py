@@ -145,7 +145,7 @@ def test_an_encrypted_location_needs_its_key(cluster):
     secret = os.urandom(40).hex()
     _put(node, "k", secret)
     (path, url), (plain_path, plain_url) = _location(cluster), _location(cluster, "plain")
-    for name, size in (("right", 32), ("wrong", 32), ("short", 31)):
+    for name, size in (("right", 32), ("wrong", 32), ("short", 31), ("edited", 33)):
         Path(cluster.path(name)).write_bytes(os.urandom(size))
     for place, target, readable in ((path, url + "?key_file=right", False),
                                     (plain_path, plain_url, True)):
@@ -158,7 +158,8 @@ def test_an_encrypted_location_needs_its_key(cluster):
                                   (url, 1, "add key_file"),
                                   (plain_url + "?key_file=right", 1, "not encrypted"),
                                   (url + "?key_file=missing", 2, "cannot be read"),
-                                  (url + "?key_file=short", 2, "must have 32")):
+                                  (url + "?key_file=short", 2, "must have 32"),
+                                  (url + "?key_file=edited", 2, "line end")):
         for command, to in ((["restore"], target), (["backup"], node), (["backups", "list"], None),
                             (["backups", "prune", "--keep", "1d"], None)):
             done = _run(cluster, *command, refused, node=to, status=status, says=says)

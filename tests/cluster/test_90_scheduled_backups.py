@@ -250,6 +250,7 @@ def test_an_empty_cluster_does_not_bury_the_backups_of_another(cluster):
     before = sorted(glob.glob(f"{folder}/*/*"))
     new = cluster.first(1)
     until("the alarm", lambda: "--take-over" in (alarm(new) or ""))
+    expect("restore" in alarm(new), f"it advises only to bury the backups: {alarm(new)}")
     expect(status(new)["backup"]["time"] is None and metric(new, LAST_SUCCESS) == 0, "not its own")
     expect(sorted(glob.glob(f"{folder}/*/*")) == before, "the location has changed")
     done = cluster.cli("backup", f"file://{folder}", "--take-over")
@@ -273,6 +274,7 @@ def test_an_unreachable_store_never_counts_as_empty(cluster):
         s3.fault = None
         await_ready([node])
         expect(all_records(cluster) == {}, "a refused write was applied")
+        expect("holds no backup" in node.log(1 << 30), "a mistyped location would go unnoticed")
 
         node.kill()
         s3.fault = "hang"

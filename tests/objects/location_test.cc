@@ -172,6 +172,12 @@ TEST(CredentialsTest, TheyCannotAddAHeader) {
               FailsWith(Errc::kUnauthorized, "invalid character"));
 }
 
+TEST(CredentialsTest, QuotesAreNamedAsTheCause) {
+  EXPECT_THAT(
+      ParseCredentialsFile("[p]\naws_access_key_id = \"a\"\naws_secret_access_key = \"s\"", "p"),
+      FailsWith(Errc::kUnauthorized, "quotes"));
+}
+
 TEST(CredentialsTest, TheFileMayComeFromAnyEditor) {
   EXPECT_EQ(ParseCredentialsFile("\xEF\xBB\xBF[ default ] ; mine\r\n# aws_session_token=old\r\n"
                                  "  AWS_ACCESS_KEY_ID = id  # rotated\r\n\r\n"

@@ -26,8 +26,10 @@ Result<ObjectCipher> ReadKeyFile(const std::string& path) {
   const std::uintmax_t bytes = std::filesystem::file_size(path, error);  // refuses a FIFO
   if (error) return bad(" cannot be read: " + error.message());
   if (bytes != crypto::kKeyBytes) {
+    // The file may be the only copy of a location's key, so the advice must not be to replace it.
     return bad(" has " + std::to_string(bytes) +
-               " bytes, but must have 32; create it with `head -c 32 /dev/urandom`");
+               " bytes, but must have 32, without a line end or an encoding. Only for a new "
+               "location, create a key with `head -c 32 /dev/urandom`");
   }
   std::string key(crypto::kKeyBytes, '\0');
   if (!std::ifstream(path, std::ios::binary).read(key.data(), crypto::kKeyBytes)) {

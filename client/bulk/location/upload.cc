@@ -56,7 +56,8 @@ Result<std::unique_ptr<Upload>> Upload::Begin(const Repository& repository,
                  "the newest backup at " + repository.name() + ", of " +
                      FormatRfc3339(newest.time_ms) + ", belongs to cluster " +
                      ToHex64(newest.cluster) + ", not to " + ToHex64(options.cluster) +
-                     "; choose another location, or make one backup with --take-over");
+                     "; restore it if this cluster is to have its data. Then make one backup with "
+                     "--take-over, or choose another location");
   }
   upload->newest_order_ms_ = newest.order_ms;
   if (const Status chosen = upload->ChooseBase(listing->backups); !chosen) return chosen.error();

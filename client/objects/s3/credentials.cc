@@ -52,6 +52,9 @@ Result<Credentials> CheckedCredentials(const Credentials& given, const std::stri
                           std::string(WithoutBlanks(given.session_token))};
   if (credentials.access_key.empty()) return NoCredentials(missing_key);
   if (credentials.secret_key.empty()) return NoCredentials(missing_secret);
+  if (credentials.access_key.find_first_of("\"'") == 0) {
+    return NoCredentials("the access key ID is in quotes; write the credentials without them");
+  }
   if (!std::ranges::all_of(credentials.access_key + credentials.session_token,
                            [](char c) { return c > ' ' && c <= '~'; })) {
     return NoCredentials("the access key ID or the session token has an invalid character");
