@@ -12,7 +12,7 @@ from transcript import examples_in, run_on_terminal, shows
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
 PORTS = ("4740", "4741", "4742", "4743", "4780", "4781", "4782", "4783")
 # A reader repeats the first kind of command until the cluster settles, and interrupts the other.
-REPEATED = re.compile(r"decree (status|plan|node list)|/readyz")
+REPEATED = re.compile(r"decree (status|plan|node list)|/readyz|/admin/(cluster|moves/)")
 ENDLESS = re.compile(r"decree dev|curl -N")
 
 
@@ -70,20 +70,20 @@ class Shell:
         expect(done.returncode == 0, f"$ {line}: {done.returncode} {done.stdout!r} {done.stderr!r}")
         return done.stdout.decode()
 
-    def follow(self, document, heading=""):
+    def follow(self, document, heading="", any_numbers=False):
         """Runs the shell blocks of a document or section. Returns the output of each line."""
         examples = examples_in(section_of(document, heading))
         expect(examples, f"no commands in {document} {heading}")
         return {line: self.run(line) if shown is None or line.endswith("&")
-                else self._expect_shown(line, shown) for line, shown in examples}
+                else self._expect_shown(line, shown, any_numbers) for line, shown in examples}
 
-    def _expect_shown(self, line, shown):
+    def _expect_shown(self, line, shown, any_numbers):
         until = shown if ENDLESS.search(line) else None
         deadline = time.monotonic() + (60 if REPEATED.search(line) else 0)
         while True:
             status, output = run_on_terminal(self.translate(line), until, cwd=self.folder,
                                              env=self.environment)
-            if (status == 0 or until) and shows(shown, output):
+            if (status == 0 or until) and shows(shown, output, any_numbers):
                 return output
             if time.monotonic() > deadline:
                 raise Failure(f"$ {line}: status {status}\n{output}\nThe manual shows:\n{shown}")

@@ -13,7 +13,7 @@ from object_stores import FaultyS3
 
 PAGES = ("getting-started", "http-api", "cli", "import-export", "configuration", "errors",
          "deployment", "operations", "upgrades", "backup-and-recovery", "monitoring", "security",
-         "transactions", "cpp", "scheduled-backups")
+         "transactions", "cpp", "scheduled-backups", "rebalancing")
 
 # Values for the placeholders of commands within sentences.
 MEANT = {"--to NODE": "--to 2", "NODE": "1", "SHARD": "0", "ID": "1", "NAME": "app",
@@ -80,6 +80,59 @@ def test_the_walk(cluster):
         nodes = http_call(shell.ports["4780"], "GET", "/v1/admin/nodes").json()["nodes"]
         expect([n["state"] for n in nodes] == ["up", "up", "up", "removed"], f"{nodes}")
         expect("move_done" in shell.run("build/decree log --shard 0"), "the log has the moves")
+    finally:
+        shell.end()
+
+
+def test_rebalancing(cluster):
+    shell, page = Shell(cluster), manual("rebalancing")
+    try:
+        _start_three_nodes(shell)
+        shell.run("seq 10000 | sed 's|.*|user/&\\tname &|' | build/decree import -")
+        _translate_move_id(shell)
+        outputs = shell.follow(page, "## Watch a rebalance", any_numbers=True)
+        plan = output_of(outputs, "plan --explain")
+        expect("(target 6), node 4 has 0 (target 6)" in plan, plan)
+        move = " ".join(output_of(outputs, "move show").split())
+        expect("SHARD 0 FROM 1 TO 4 STAGE done" in move, move)
+
+        def even():
+            nodes = http_call(shell.ports["4780"], "GET", "/v1/admin/nodes").json()["nodes"]
+            return [abs(node["replicas"] - 6) <= 1 for node in nodes] == [True] * 4
+
+        wait_until("every node is within one replica of the mean", even, 60)
+        [set_mark] = commands_of(page, "## Relieve large disks earlier")
+        shell.run("build/" + set_mark)
+    finally:
+        shell.end()
+
+
+def test_administration_over_http(cluster):
+    shell = Shell(cluster)
+    try:
+        _start_three_nodes(shell)
+        shell.run("build/decree rebalance off")  # so that node 4 lacks shard 0
+        _join(shell, 4)
+        _wait_for_status(shell, nodes_up=4)
+        _translate_move_id(shell)
+        outputs = shell.follow(manual("http-api"), "## Administration", any_numbers=True)
+        move = json.loads(output_of(outputs, "/moves/"))
+        expect((move["shard"], move["from"], move["to"]) == (0, 1, 4), f"{move}")
+    finally:
+        shell.end()
+
+
+def test_what_kubectl_executes(cluster):
+    """Local nodes with the names of the pods stand in for Kubernetes."""
+    shell = Shell(cluster)
+    try:
+        _start_three_nodes(shell)
+        _join(shell, 4, "--name decree-3")
+        _wait_for_status(shell, nodes_up=4)
+        for command in commands_of(manual("deployment"), "## Containers and Kubernetes"):
+            if command.startswith("kubectl exec"):
+                shell.run("build/" + command.partition(" -- ")[2])
+        _wait_for_status(shell, nodes_total=3, shards_healthy=8)
     finally:
         shell.end()
 
@@ -177,7 +230,11 @@ def test_examples_of_the_reference_pages(cluster):
     try:
         shell.run("build/decreed --data n1 --shards 8 &")
         outputs = {}
-        for page in ("http-api", "errors", "cli", "configuration", "monitoring"):
+        for heading in re.findall(r"(?m)^## .*\n", _text("http-api")):
+            # Administration needs four nodes, and has its own test.
+            if heading != "## Administration\n" and commands_of(manual("http-api"), heading):
+                outputs.update(shell.follow(manual("http-api"), heading))
+        for page in ("errors", "cli", "configuration", "monitoring"):
             outputs.update(shell.follow(manual(page)))
         for command, wanted in (("prefix=user/", '"key":"user/1","value":"Ada"'),
                                 ("/v1/batch", '"created":true'),
@@ -210,6 +267,32 @@ def test_the_reference_pages_are_complete(cluster):
     # From the source, because a node exports some metrics only with TLS or as placement leader.
     metrics = re.findall(r'"((?:decree|process)_[a-z_]+)', server)
     _expect_documented("monitoring", metrics, at_least=50)
+    alarms = re.search(r"x-extensible-enum: \[(all_shards_majority[^]]*)",
+                       _sources("server/openapi.yaml"))[1]
+    _expect_documented("monitoring", re.findall(r"\w+", alarms), at_least=18)
+
+
+def _start_three_nodes(shell):
+    shell.run("build/decreed --data node1 --shards 8 &")
+    for node in (2, 3):
+        _join(shell, node)
+    _wait_for_status(shell, nodes_up=3, shards_healthy=8, failures_tolerated=1, moves_active=0)
+
+
+def _join(shell, node, flags=""):
+    shell.run(f"build/decreed --data node{node} {flags} --listen 127.0.0.1:474{node - 1} "
+              f"--http 127.0.0.1:478{node - 1} --join 127.0.0.1:4740 &")
+
+
+def _translate_move_id(shell):
+    """The manual's move 19 stands for the newest one."""
+    translate = shell.translate
+
+    def newest(_):
+        moves = http_call(shell.ports["4780"], "GET", "/v1/admin/moves").json()["moves"]
+        return str(max(move["id"] for move in moves))
+
+    shell.translate = lambda line: translate(re.sub(r"(?<=[ /])19$", newest, line))
 
 
 def _wait_for_status(shell, **wanted):

@@ -36,12 +36,16 @@ def examples_in(text):
     return examples
 
 
-def shows(shown, output):
-    """Whether `output` is what the manual shows, where `...` stands for any text."""
+def shows(shown, output, any_numbers=False):
+    """Whether `output` is what the manual shows, where `...` stands for any text. `any_numbers` is
+    for tables of loads and placements, whose numbers the caller checks."""
 
     def normalized(text):
         for number, pattern in enumerate(_VARYING):
             text = re.sub(pattern, f"<{number}>", text)
+        if any_numbers:
+            # A long number has already been taken for an id, the last of the patterns.
+            text = re.sub(rf"<{len(_VARYING) - 1}>|(?<![<\w])\d+", "<n>", text)
         return " ".join(text.split())
 
     parts = [re.escape(part.strip()) for part in normalized(shown).split("...")]
