@@ -22,6 +22,17 @@ def run_of(ratio: float, failed: int = 0, **capacity: object) -> dict[str, Any]:
                      "ratio": ratio, "ideal": 2, "gain_90_s": 1, "moves_end_s": 9, **capacity}}
 
 
+def paired_run_of(ratio: float) -> dict[str, Any]:
+    windows = [{"kind": kind, "from_s": 5 + i, "seconds": 1, "ops_per_s": 1000}
+               for i, kind in enumerate(("calm", "moves", "calm"))]
+    return {
+        "settings": {"paired": True, "balancer_on": False, "per_node": False, "nodes": 4,
+                     "shards": 16, "moves": 6, "seconds": 120},
+        "failed": 0, "machine": {"cpus": 2, "processor": "a processor"},
+        "paired": {"throughput": {"ratio": ratio, "low": ratio - 0.03, "high": ratio + 0.03},
+                   "bytes_per_s": 12 * 2**20, "windows": windows}}
+
+
 class MedianTest(unittest.TestCase):
     def setUp(self) -> None:
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -43,6 +54,17 @@ class MedianTest(unittest.TestCase):
         chart = (self.folder / "join.svg").read_text(encoding="utf-8")
         self.assertIn("1.80 × the throughput", chart)
         self.assertIn("median of 3 runs, whose ratios range from 1.20 to 2.10", chart)
+
+    def test_paired_runs_are_listed_with_their_intervals(self) -> None:
+        done = self.draw(paired_run_of(0.95), paired_run_of(0.9), paired_run_of(0.93))
+        self.assertEqual(done.stdout.splitlines()[2:], [
+            "| 1 | 0.95 | 0.92 to 0.98 | 12.0 | 0 |",
+            "| 2 | 0.90 | 0.87 to 0.93 | 12.0 | 0 |",
+            "| 3, the median | 0.93 | 0.90 to 0.96 | 12.0 | 0 |"], done.stderr)
+        chart = (self.folder / "join.svg").read_text(encoding="utf-8")
+        self.assertIn("at 12.0 MiB/s: 0.93 × the throughput<", chart)
+        self.assertIn("rebalance --paired --nodes 4 --shards 16 --moves 6<", chart)
+        self.assertEqual((chart.count('class="move"'), chart.count('class="calm"')), (1, 2))
 
     def test_of_two_middle_runs_the_worse_one_counts(self) -> None:
         self.assertIn("| 2, the median |", self.draw(run_of(2), run_of(1.5)).stdout)

@@ -2,8 +2,8 @@
 """Draws a live rebalance into bench/rebalance.svg: picture.py [REPORT.json [OTHER.svg]]
 Without a report, which `decree bench rebalance --json` writes, it runs that command.
 
-picture.py --median CHART.svg REPORT.json... draws the median of several runs of one join, and
-prints a table of them all."""
+picture.py --median CHART.svg REPORT.json... draws the median of several runs of one join, or of
+one command with --paired, and prints a table of them all."""
 import json
 import math
 import os
@@ -24,6 +24,9 @@ SHOWN = {"baseline": "before", "add_node": "nodes join", "settle": "settling",
 WIDTH, LEFT, RIGHT = 860, 62, 846
 DEFAULTS = {"grow": 1, "moves": 20, "keys": 20000, "value_bytes": 1024, "protocol": "native",
             "in_flight": 64, "share": 0.5, "rate": 0, "warm_up": 0, "phase_seconds": 10}
+PAIRED_DEFAULTS = {"grow": 0, "moves": 2, "keys": 500000, "value_bytes": 256, "warm_up": 5,
+                   "phase_seconds": 1, "seconds": 120}
+PAIRED_JOIN_DEFAULTS = {"grow": None, "moves": 0, "keys": 200000}
 STYLE = """
 :root{--ground:#fff;--line:#dfe3e9;--ink:#18202b;--soft:#5a6676;--main:#0b4f8a;--thin:#5f9fd0;
 --shade:#0b4f8a12;--move:#009e73;--back:#b8400e}
@@ -35,6 +38,7 @@ text{font:13px system-ui,-apple-system,"Segoe UI",Roboto,"Noto Sans",sans-serif;
 .middle{text-anchor:middle}path{fill:none;stroke:var(--main);stroke-width:2;stroke-linejoin:round}
 .thin{stroke:var(--thin);stroke-width:1.3}.grid{stroke:var(--line)}.shade{fill:var(--shade)}
 .ideal{stroke:var(--soft);stroke-width:1.3;stroke-dasharray:5 4}
+.calm{fill:var(--soft);fill-opacity:.35}
 .move{fill:var(--move)}.back{fill:var(--back)}.ground{fill:var(--ground);stroke:var(--line)}
 """
 
@@ -47,6 +51,10 @@ class Drawing:
         # Without CPU limits, or at a fixed rate, a join cannot raise the throughput.
         capacity = report.get("capacity", {})
         self.capacity = capacity.get("ideal") and report["settings"]["closed_loop"] and capacity
+        if paired := report.get("paired"):
+            first, last = paired["windows"][0], paired["windows"][-1]
+            self.begin, self.end = first["from_s"], last["from_s"] + last["seconds"]
+            return
         at = 0
         for phase in report.get("intervals", report["phases"]):
             if phase["phase"] == "most":  # before the load that is drawn
@@ -78,6 +86,11 @@ class Drawing:
             self.add("line", x1=LEFT, x2=RIGHT, y1=round(y(tick), 1), y2=round(y(tick), 1),
                      kind="grid")
             self.add("text", words(tick), x=LEFT - 8, y=round(y(tick) + 4.5, 1), kind="end")
+
+
+def round_up(most):
+    step = 10 ** math.floor(math.log10(most)) / 5
+    return math.ceil(most / step) * step
 
 
 def draw_head(drawing, bottom):
@@ -119,9 +132,7 @@ def draw_load(drawing):
     seconds = drawing.report["each_second"]
     capacity = drawing.capacity
     ideal = capacity["ideal"] * capacity["before"]["ops_per_s"] if capacity else 0
-    most = max(ideal, 1, *seconds["ops"][int(drawing.begin):])
-    step = 10 ** math.floor(math.log10(most)) / 5
-    top = math.ceil(most / step) * step
+    top = round_up(max(ideal, 1, *seconds["ops"][int(drawing.begin):]))
     drawing.add("text", "operations per second", x=LEFT, y=92, kind="ink")
     throughput = lambda value: 280 - 178 * value / top
     drawing.grid([0, top / 2, top], throughput, "{:,.0f}".format)
@@ -158,8 +169,78 @@ def draw_moves(drawing):
     return 442 + round(pitch * len(rows))
 
 
+def draw_clusters(drawing, y, bottom):
+    """A cluster that grows, and its control."""
+    paired, settings = drawing.report["paired"], drawing.report["settings"]
+    join = [window for window in paired["windows"] if window["kind"] == "add_node"]
+    left, right = drawing.x(join[0]["from_s"]), drawing.x(join[-1]["from_s"] + join[-1]["seconds"])
+    drawing.add("rect", x=left, y=102, width=round(right - left, 1), height=bottom - 102,
+                kind="shade")
+    drawing.add("text", "nodes join" if settings["grow"] else "no join", x=(left + right) / 2,
+                y=bottom - 8, kind="middle ink")
+    for windows, kind, name in (
+            (paired["control_windows"], "ideal", f"control: {settings['nodes']} nodes"),
+            (paired["windows"], "", f"{settings['nodes'] + settings['grow']} nodes")):
+        drawing.add("path", kind=kind, d="M" + "L".join(
+            f"{drawing.x(at['from_s'] + at['seconds'] / 2)} {y(window['ops_per_s']):.1f}"
+            for at, window in zip(paired["windows"], windows)))
+        last = [y(window["ops_per_s"]) for window in windows[-len(windows) // 6:]]
+        drawing.add("text", name, x=RIGHT, y=round(max(last) + 18 if kind else min(last) - 8, 1),
+                    kind="end ink")
+
+
+def draw_paired(drawing):
+    """The rate of each window; returns what is below them."""
+    report, bottom = drawing.report, 330
+    paired = report["paired"]
+    result, nodes = joins.result(report), report["settings"]["nodes"]
+    if "capacity" in paired:
+        title = f"{nodes} nodes to {nodes + report['settings']['grow']}"
+    else:
+        title = f"While shards move at {paired['bytes_per_s'] / 2**20:.1f} MiB/s"
+    drawing.add("text", f"{title}: {result['ratio']:.2f} × the throughput", x=20, y=36,
+                kind="title")
+    drawing.add("text", f"95% interval: {result['low']:.2f} to {result['high']:.2f}. "
+                f"Failed requests: {joins.failed(report):,}.", x=20, y=58)
+    top = round_up(max(1, *(window["ops_per_s"]
+                            for window in paired["windows"] + paired.get("control_windows", []))))
+
+    def rate(value):
+        return bottom - (bottom - 102) * value / top
+
+    drawing.add("text", "operations per second", x=LEFT, y=92, kind="ink")
+    drawing.grid([0, top / 2, top], rate, "{:,.0f}".format)
+    if "capacity" in paired:
+        draw_clusters(drawing, rate, bottom)
+        return bottom
+    drawing.add("text", f"green: {report['settings']['moves']} moves at once; gray: calm",
+                x=RIGHT, y=92, kind="end")
+    for window in paired["windows"]:
+        left, upper = drawing.x(window["from_s"]), round(rate(window["ops_per_s"]), 1)
+        drawing.add("rect", x=left, y=upper, height=round(bottom - upper, 1),
+                    width=round(drawing.x(window["from_s"] + window["seconds"]) - left, 1),
+                    kind="move" if window["kind"] == "moves" else "calm")
+    return bottom
+
+
+def draw_phases(drawing):
+    """Returns what is below them."""
+    bottom = draw_moves(drawing)
+    front, drawing.parts = drawing.parts, []
+    draw_head(drawing, bottom)
+    draw_load(drawing)
+    drawing.parts += front
+    return bottom
+
+
 def options_of(settings):
     """Those that repeat the run."""
+    paired = settings.get("paired")
+    join = paired and settings["balancer_on"]
+    defaults = DEFAULTS
+    if paired:
+        yield "--paired"
+        defaults = DEFAULTS | PAIRED_DEFAULTS | (PAIRED_JOIN_DEFAULTS if join else {})
     yield f"--nodes {settings['nodes']}"
     yield f"--shards {'auto' if settings.get('auto_shards') else settings['shards']}"
     limits = list(settings.get("node_cpu", []))
@@ -167,12 +248,15 @@ def options_of(settings):
         limits.pop()
     if limits:
         yield "--node-cpu " + ",".join(f"{cores:g}" for cores in limits)
-    for name, default in DEFAULTS.items():
+    for name, default in defaults.items():
         if settings.get(name, default) != default:
             yield f"--{name.replace('_', '-')} {settings[name]}"
     workload, keys = settings.get("workload", "a"), settings.get("distribution", "uniform")
     if (workload, keys) != ("a", "uniform"):
         yield f"--workload {workload}" + ("" if keys == "latest" else f" --distribution {keys}")
+    if paired:
+        yield from ["--per-node"] if settings["per_node"] and not join else []
+        return
     for name in ("together", "per_node" if settings.get("per_node") else "closed_loop", "split"):
         if settings.get(name):
             yield f"--{name.replace('_', '-')}"
@@ -183,8 +267,9 @@ def caption_of(drawing, notes=()):
     machine = drawing.report["machine"]
     lines = [f"Nodes, disks and load on one machine: {machine['cpus']} cores of "
              f"{machine['processor']}."]
-    if capacity := drawing.capacity:
+    if drawing.capacity or "capacity" in drawing.report.get("paired", {}):
         lines.append("A CPU limit on each node stands in for separate machines.")
+    if capacity := drawing.capacity:
         if "not_judged" in capacity:
             lines[-1] += " This run is too noisy to judge."
         elif capacity["gain_90_s"] is not None:
@@ -200,10 +285,7 @@ def caption_of(drawing, notes=()):
 
 def picture_of(report, notes=()):
     drawing = Drawing(report)
-    bottom = draw_moves(drawing)
-    front, drawing.parts = drawing.parts, []
-    draw_head(drawing, bottom)
-    draw_load(drawing)
+    bottom = draw_paired(drawing) if "paired" in report else draw_phases(drawing)
     length = drawing.end - drawing.begin
     step = next(step for step in (5, 10, 20, 30, 60, 120, 300, 600, 3600) if length / step < 12)
     for second in range(0, int(length) + 1, step):
@@ -215,7 +297,7 @@ def picture_of(report, notes=()):
         height += 19
     return (f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {WIDTH} {height}" role="img">'
             f'<style>{STYLE}</style><rect x=".5" y=".5" width="{WIDTH - 1}" height="{height - 1}" '
-            f'rx="8" class="ground"/>\n' + "\n".join(drawing.parts + front) + "\n</svg>\n")
+            f'rx="8" class="ground"/>\n' + "\n".join(drawing.parts) + "\n</svg>\n")
 
 
 def measure():

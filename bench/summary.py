@@ -16,7 +16,19 @@ def _phases(report):
                     yield f"{phase}: {figure}, {base.replace('_', ' ')}", ratios[figure]
 
 
+def _paired(paired):
+    for figure in ("capacity", "throughput", "p99"):
+        if figure in paired:
+            yield f"paired: {figure}", paired[figure]["ratio"]
+    yield "paired: MiB/s", paired["bytes_per_s"] / 2**20
+    if "cpu_ns_per_byte" in paired:
+        yield "paired: extra CPU ns per byte moved", paired["cpu_ns_per_byte"]["mean"]
+
+
 def _rebalance(report):
+    if "paired" in report:
+        yield from _paired(report["paired"])
+        return
     yield "peak, operations/s", report["most_ops_per_s"]
     yield "offered, operations/s", report["offered_ops_per_s"]
     yield from _phases(report)

@@ -16,8 +16,9 @@
 namespace decree::cli {
 
 BenchCluster::BenchCluster(Context& context, const BenchArgs& args,
-                           std::chrono::milliseconds timeout, const CpuGroups* cpu)
-    : context_(context), cpu_(cpu) {
+                           std::chrono::milliseconds timeout, const CpuGroups* cpu,
+                           std::size_t first_group)
+    : context_(context), cpu_(cpu), first_group_(first_group) {
   if (!args.running) {
     // The daily comparison of replicas waits for moves, so it would slow only calm intervals. Not a
     // flag, which an old --decreed would refuse.
@@ -56,14 +57,14 @@ void BenchCluster::Say(const std::string& progress) const {
 
 void BenchCluster::AddNode() {
   if (cpu_ == nullptr) return OrThrow(local_->AddNode());
-  const std::size_t node = local_->nodes().size();
-  OrThrow(cpu_->SetLimited(node, true));
-  OrThrow(local_->AddNode(cpu_->Launcher(node)));
+  const std::size_t group = first_group_ + local_->nodes().size();
+  OrThrow(cpu_->SetLimited(group, true));
+  OrThrow(local_->AddNode(cpu_->Launcher(group)));
 }
 
 void BenchCluster::LimitCpu(bool limited) {
   for (std::size_t node = 0; cpu_ != nullptr && node < local_->nodes().size(); ++node)
-    OrThrow(cpu_->SetLimited(node, limited));
+    OrThrow(cpu_->SetLimited(first_group_ + node, limited));
 }
 
 std::unique_ptr<HttpPool> BenchCluster::ConnectHttp(HttpPool::Options options) {

@@ -46,9 +46,10 @@ struct BenchResult {
 
 class BenchCluster {
  public:
-  // Local nodes run in the groups of `cpu`, if any. The first ones have no limit until LimitCpu.
+  // Local nodes run in the groups of `cpu`, if any, from `first_group` on. The first ones have no
+  // limit until LimitCpu.
   BenchCluster(Context& context, const BenchArgs& args, std::chrono::milliseconds timeout,
-               const CpuGroups* cpu = nullptr);
+               const CpuGroups* cpu = nullptr, std::size_t first_group = 0);
 
   Client& db() { return *db_; }
   DemoCluster* local() { return local_ ? &*local_ : nullptr; }
@@ -81,6 +82,7 @@ class BenchCluster {
  private:
   Context& context_;
   const CpuGroups* const cpu_;
+  const std::size_t first_group_;
   std::optional<DemoCluster> local_;
   std::shared_ptr<RequestCounts> counts_ = std::make_shared<RequestCounts>();
   std::optional<Client> db_;

@@ -2,6 +2,7 @@
 #include "bench/cluster/bench_move.h"
 #include "bench/cluster/bench_serve.h"
 #include "bench/cluster/load/bench_judge.h"
+#include "bench/cluster/rebalance/paired_options.h"
 #include "bench/cluster/rebalance/run.h"
 #include "bench/cluster/results/bench_save.h"
 #include "bench/cluster/results/tables.h"
@@ -322,8 +323,10 @@ void AddRebalanceBench(CLI::App& app, CLI::App* bench, Context& context) {
           "changes no setting. Without --rate, it saturates the cluster.")
       ->type_name("DURATION")
       ->excludes("--moves", "--split", "--nodes", "--grow", "--shards", "--decreed", "--warm-up");
+  AddPairedOptions(*command, *args);
   command->callback([&context, args, command, endpoints = app.get_option("--endpoints")] {
     args->running = endpoints->count() != 0;
+    if (args->paired) CheckPairedOptions(*command, *args);
     CheckNodeOptions(*command, context, *args);
     CheckRebalanceOptions(*command, context, *args);
     context.run = [args](Context& c) { return RunAndReport(c, *args); };

@@ -22,6 +22,13 @@ function movesOf(report, phase, group) {
     [group, 'write pause, max ms', moves.switch_pause_max_ms]];
 }
 
+const pairedFigures = (report) => [
+  ...Object.entries(PAIRED_RATIOS).map(([field, name]) =>
+    ['paired', `${name}, ratio`, report.paired?.[field]?.ratio]),
+  ['paired', 'MiB/s moved', report.paired && report.paired.bytes_per_s / 2 ** 20],
+  ['paired', 'extra CPU ns per byte moved', report.paired?.cpu_ns_per_byte?.mean],
+  ['all phases', 'failed requests', failuresOf(report)]];
+
 // What is compared: [group, name, value] each.
 const FIGURES = {
   rebalance: (report) => [
@@ -57,7 +64,8 @@ const servedFigures = (report) => report.results.flatMap((one) => {
 function figureRows(reports, cells) {
   const groups = new Map();
   for (const [run, report] of reports.entries()) {
-    for (const [group, name, value] of (FIGURES[report.benchmark] ?? servedFigures)(report)) {
+    const figuresOf = report.settings?.paired ? pairedFigures : FIGURES[report.benchmark];
+    for (const [group, name, value] of (figuresOf ?? servedFigures)(report)) {
       if (value === undefined || value === null) continue;
       const figures = groups.get(group) ?? groups.set(group, new Map()).get(group);
       (figures.get(name) ?? figures.set(name, []).get(name))[run] = value;
@@ -115,7 +123,10 @@ function sideBySide(reports) {
     for (const {file, system, about} of [a, b].filter((run) => run.system)) {
       place.append(make('p', {}, `${file} measures ${system}. ${about}`));
     }
-    if (a.benchmark === 'rebalance') {
+    if (a.settings.paired || b.settings.paired) {
+      place.append(make('div', {class: 'pair'}, ...[a, b].filter((run) => run.paired).map((run) =>
+        plot(run.file, run.headline, (width) => windowChart(run.paired, width, run.headline)))));
+    } else if (a.benchmark === 'rebalance') {
       const scale = scaleOf([a, b]);
       place.append(make('div', {class: 'pair'},
                         ...[a, b].map((run) => courseOf(run, run.file, scale))));

@@ -200,13 +200,7 @@ class Course {
   }
 
   axis() {
-    const wanted = Math.max(2, Math.floor((this.right - this.left) / 90));
-    const step = [5, 10, 15, 30, 60, 120, 300, 600, 1200, 3600]
-      .find((one) => this.scale.end / one <= wanted) ?? 7200;
-    for (let at = 0; at <= this.scale.end; at += step) {
-      this.svg.append(write(this.x(at), this.bottom + 20, clock(at), 'middle'));
-    }
-    this.svg.append(write(this.width / 2, this.bottom + 38, 'Time, minutes:seconds', 'middle ink'));
+    timeAxis(this.svg, this.x, this.scale.end, this.bottom, this.width);
     this.svg.setAttribute('viewBox', `0 0 ${this.width} ${this.bottom + 44}`);
   }
 

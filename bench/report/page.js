@@ -29,7 +29,7 @@ function download() {
 
 const [first] = reports;
 const content = reports.length > 1 ? comparePage(reports) :
-  (PAGES[first.benchmark] ?? servePage)(first);
+  (first.settings?.paired ? pairedPage : PAGES[first.benchmark] ?? servePage)(first);
 document.querySelector('main').append(...[
   origin(first), ...content, problemList(reports.flatMap(problemsOf)), machine(first), download(),
 ].filter(Boolean));

@@ -61,6 +61,17 @@ function grid(svg, ticks, y, left, right, format) {
   }
 }
 
+// Times from zero to `end` seconds, below `bottom`.
+function timeAxis(svg, x, end, bottom, width) {
+  const wanted = Math.max(2, Math.floor((x(end) - x(0)) / 90));
+  const step = [5, 10, 15, 30, 60, 120, 300, 600, 1200, 3600]
+    .find((one) => end / one <= wanted) ?? 7200;
+  for (let at = 0; at <= end; at += step) {
+    svg.append(write(x(at), bottom + 20, clock(at), 'middle'));
+  }
+  svg.append(write(width / 2, bottom + 38, 'Time, minutes:seconds', 'middle ink'));
+}
+
 // A row of dots for each phase on one logarithmic axis: {label, dots: [{value, text}], end}.
 function dotRows(rows, width, label) {
   const [left, right, height] = [112, width - 58, 26];

@@ -140,14 +140,19 @@ function peerPage(report) {
           section('Second by second', courseOf(report)), phaseTable(report)];
 }
 
-function rebalancePage(report) {
-  if (phasesOf(report).length === 0) return [make('h1', {}, 'The run failed before it began')];
-  if (report.system) return peerPage(report);
-  document.title = 'Decree: a live rebalance';
+function loadOf(report) {
   const {workload = 'a', distribution = 'uniform', protocol = 'native'} = report.settings;
   const each = report.settings.per_node ? ' per node' : '';
   const pace = report.settings.closed_loop ? `with ${report.settings.in_flight} in flight${each}` :
     `at ${count(report.offered_ops_per_s)} operations per second`;
+  return `YCSB workload ${workload.toUpperCase()} with ${distribution} keys, `
+    + `${protocol === 'http' ? 'over HTTP' : 'through the C++ client'}, ${pace}.`;
+}
+
+function rebalancePage(report) {
+  if (phasesOf(report).length === 0) return [make('h1', {}, 'The run failed before it began')];
+  if (report.system) return peerPage(report);
+  document.title = 'Decree: a live rebalance';
   const joined = plural(report.nodes_joined_s.length, 'node');
   const drained = report.settings.drain === false ? '' : ', and one was drained';
   const shards = report.settings.auto_shards ? 'automatic' : report.settings.shards;
@@ -155,12 +160,10 @@ function rebalancePage(report) {
     `all on one machine; ${joined} joined${drained}`;
   return [
     make('h1', {}, headline(report)),
+    courseOf(report),
     make('p', {class: 'lead'},
-         `${report.settings.nodes} nodes with ${shards} shards, ${where}. `
-         + `YCSB workload ${workload.toUpperCase()} with ${distribution} keys, `
-         + `${protocol === 'http' ? 'over HTTP' : 'through the C++ client'}, ${pace}.`),
+         `${report.settings.nodes} nodes with ${shards} shards, ${where}. ${loadOf(report)}`),
     verdicts(report),
-    section('Second by second', courseOf(report)),
     capacitySection(report),
     phaseTable(report),
     section('Shards and disks', make(

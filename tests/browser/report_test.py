@@ -11,6 +11,8 @@ from harness import expect
 BRIEF = {
     "rebalance": ["rebalance", "--shards", "4", "--keys", "200", "--moves", "2", "--rate", "200",
                   "--phase-seconds", "1", "--no-control"],
+    "paired": ["rebalance", "--paired", "--shards", "4", "--keys", "200", "--seconds", "1",
+               "--warm-up", "0", "--in-flight", "2"],
     "ycsb": ["ycsb", "a", "c", "--shards", "4", "--keys", "200", "--seconds", "0.2", "--warm-up",
              "0.1", "--in-flight", "1,16"],
     "move": ["move", "--mib", "1", "--moves", "2"],
@@ -77,15 +79,29 @@ def check_rebalance(reader, path):
     expect("p99.9" in reader.text(".readout"), f"a second is told: {reader.text('.readout')}")
 
 
+def check_paired(reader, path):
+    reader.open(path, "paired")
+    expect("95% interval" in reader.text("h1"), reader.text("h1"))
+    expect(reader.count("h1 + figure svg") == 1 == reader.count("svg"), "one chart follows")
+    expect(reader.count("rect.calm") == reader.count("rect.move") + 1 >= 4, "a bar for each window")
+    text = reader.text()
+    expect("all equal" in text and not re.search("undefined|NaN", text), text)
+
+
 def run(cluster, photographs):
     for name, arguments in BRIEF.items():
         bench(cluster, *arguments, "--html", cluster.path(f"{name}.html"), "--json",
               cluster.path(f"{name}.json"))
     one = cluster.path("rebalance.json")
     bench(cluster, "report", one, one, one, "--html", cluster.path("several.html"))
+    paired = cluster.path("paired.json")
+    bench(cluster, "report", paired, paired, "--html", cluster.path("two-paired.html"))
     with Page(cluster.folder) as page:
         reader = Reader(page, photographs)
         check_rebalance(reader, cluster.path("rebalance.html"))
+        check_paired(reader, cluster.path("paired.html"))
+        reader.open(cluster.path("two-paired.html"), "two-paired")
+        expect("per byte moved" in reader.text() and reader.count(".pair svg") == 2, reader.text())
         reader.open(cluster.path("ycsb.html"), "ycsb")
         expect("YCSB A, 16 in flight" in reader.text(), reader.text())
         reader.open(cluster.path("move.html"), "move")

@@ -48,6 +48,15 @@ std::vector<Interval> ByName(const Timeline& timeline) {
   return JoinBy(timeline, std::mem_fn(&Interval::name));
 }
 
+Interval Between(const Timeline& timeline, double from_s, double to_s) {
+  auto next = std::ranges::lower_bound(timeline, from_s, {}, &Interval::from_s);
+  DECREE_CHECK(next != timeline.end() && next->from_s == from_s);
+  Interval joined = *next;
+  while (++next != timeline.end() && next->from_s < to_s) joined.Append(*next);
+  DECREE_CHECK(joined.to_s == to_s);
+  return joined;
+}
+
 std::vector<Interval> BySecond(const Timeline& timeline) {
   auto seconds = JoinBy(timeline, [](const Interval& one) { return std::floor(one.from_s); });
   if (seconds.empty() || seconds.back().seconds() == 1) return seconds;

@@ -36,10 +36,12 @@ struct Interval {
   void Append(const Interval& next);
 };
 
-// Consecutive intervals. One ends at each whole second, and wherever the name changes.
+// Consecutive intervals. One ends at each whole second, at each cut, and wherever the name changes.
 using Timeline = std::vector<Interval>;
 
 std::vector<Interval> ByName(const Timeline& timeline);    // joins neighbours of one name
 std::vector<Interval> BySecond(const Timeline& timeline);  // whole seconds only
+// Joins the intervals between two of their boundaries.
+Interval Between(const Timeline& timeline, double from_s, double to_s);
 
 }  // namespace decree::cli

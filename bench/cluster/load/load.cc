@@ -105,6 +105,15 @@ double Load::Enter(const std::string& name, double at_s) {
   return at_s;
 }
 
+double Load::Cut(const std::string& name) {
+  const std::lock_guard lock(mutex_);
+  const double now_s = Now();
+  DECREE_CHECK(!stopped_s_ && now_s >= timeline_.back().from_s);
+  IntervalAt(now_s).to_s = now_s;
+  Begin(name, now_s);
+  return now_s;
+}
+
 const Timeline& Load::Stop() {
   std::unique_lock lock(mutex_);
   if (stopped_s_) return timeline_;

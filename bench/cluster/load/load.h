@@ -50,6 +50,8 @@ class Load {
   void SetInFlight(std::size_t clients);
   // Begins an interval now or at a future time, and returns that time. Times must not decrease.
   double Enter(const std::string& name, double at_s = 0);
+  // Begins an interval now, even if the name stays the same, and returns the time.
+  double Cut(const std::string& name);
   // Waits for the requests that are in flight or due. A further call returns the same.
   const Timeline& Stop();
 

@@ -125,9 +125,11 @@ json::value Recorder::PollNodes() {
   return nodes;
 }
 
-void Recorder::NoteMoves(bool also_running, const char* query) {
-  const json::value moves = cluster_.Get(std::string("moves") + query);
+json::array Recorder::NoteMoves(bool also_running, const std::string& query) {
+  const json::value moves = cluster_.Get("moves" + query);
+  json::array running;
   for (const json::value& move : List(moves, "moves")) {
+    if (!MoveEnded(move)) running.push_back(At(move, "shard"));
     if (!(MoveEnded(move) || also_running) || !noted_moves_.insert(Field(move, "id")).second ||
         !load_)
       continue;
@@ -135,6 +137,7 @@ void Recorder::NoteMoves(bool also_running, const char* query) {
     span.insert({{"phase", interval_}, {"running", !MoveEnded(move)}});
     if (!MoveEnded(move)) span["to_s"] = Now();
   }
+  return running;
 }
 
 void Recorder::Finish() {

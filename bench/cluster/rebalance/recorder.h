@@ -23,10 +23,16 @@ class Recorder {
   double Now() const { return load_->Now(); }
   double MeasureRate(double seconds);  // sleeps, and returns the rate of a closed loop meanwhile
   void Enter(const std::string& name);
+  // Like Enter, but sends no request, and also ends an interval of the same name. Returns the time.
+  double Cut(const std::string& name) { return load_->Cut(interval_ = name); }
   // Notes the nodes' changes, and directs the load to those that are up. Returns the nodes.
   json::value PollNodes();
-  // Notes the last moves, in case the cluster cannot list them at the end.
-  void FollowMoves() { NoteMoves(false, "?ended=32"); }
+  // Notes the last `ended` moves, in case the cluster cannot list them at the end. Returns the
+  // shards of the moves that are running.
+  json::array FollowMoves(std::size_t ended = 32) {
+    return NoteMoves(false, "?ended=" + std::to_string(ended));
+  }
+  void StopLoad() { load_->Stop(); }
   // Stops the load, lifts the CPU limits and reads every key back.
   void Finish();
   // Completes the recording. Call it last, also after a failure.
@@ -34,7 +40,7 @@ class Recorder {
 
  private:
   void EndInterval();
-  void NoteMoves(bool also_running, const char* query = "");
+  json::array NoteMoves(bool also_running, const std::string& query = "");
 
   const RebalanceArgs& args_;
   BenchCluster& cluster_;

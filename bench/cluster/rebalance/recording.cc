@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "bench/cluster/rebalance/capacity.h"
+#include "bench/cluster/rebalance/paired_report.h"
 #include "bench/cluster/results/bench_figures.h"
 #include "bench/cluster/results/bench_targets.h"
 #include "bench/cluster/results/bench_timeline.h"
@@ -101,9 +102,10 @@ json::array IntervalsJson(const Recording& run, const std::vector<Interval>& sec
   const std::vector<Interval> all = ByName(run.timeline);
   json::array records;
   const bool limited = !Lookup(run.report, "/settings/node_cpu/0").is_null();
+  const bool paired = Lookup(run.report, "/settings/paired") == true;
   for (auto one = all.begin(); one != all.end(); ++one) {
     json::object& record = records.emplace_back(IntervalJson(*one)).as_object();
-    if (!IsJudged(*one)) continue;
+    if (!IsJudged(*one) || paired) continue;
     std::vector<const Interval*> calm;
     const auto usable = [](const Interval& side) { return IsCalm(side) && side.seconds() >= 1; };
     const auto before = std::find_if(std::reverse_iterator(one), all.rend(), usable);
@@ -144,6 +146,7 @@ json::object AddRatios(json::array& phases, const char* field, const json::array
 }
 
 std::string Headline(const json::value& report) {
+  if (!At(report, "paired").is_null()) return PairedHeadline(report);
   const std::string figure = Lookup(report, "/settings/closed_loop") == true ? "throughput" : "p99";
   const json::value worst = WorstPhase(report, figure);
   std::string skipped;
@@ -159,6 +162,14 @@ std::string Headline(const json::value& report) {
 }
 
 }  // namespace
+
+void Recording::Attempt(const std::function<void()>& step) {
+  try {
+    step();
+  } catch (const std::exception& failure) {
+    problems.emplace_back(failure.what());
+  }
+}
 
 void LabelObservedPhases(Recording& run) {
   for (json::value& move : run.moved) {

@@ -1,6 +1,7 @@
 // What one run of `decree bench rebalance` has recorded, and the report that is made of it.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -19,6 +20,9 @@ struct CalmSample {
 };
 
 struct Recording {
+  // An exception becomes one of the problems, so that a run that fails still has a report.
+  void Attempt(const std::function<void()>& step);
+
   json::object report;  // the fields that need no analysis
   std::optional<Interval> peak;
   Timeline timeline;

@@ -3,11 +3,13 @@
 #include <ostream>
 #include <utility>
 
+#include "bench/cluster/rebalance/paired_join.h"
+#include "bench/cluster/rebalance/paired_moves.h"
 #include "bench/cluster/rebalance/placement.h"
 #include "bench/cluster/rebalance/recorder.h"
+#include "bench/cluster/rebalance/replica_digests.h"
 #include "bench/cluster/rebalance/settling.h"
 #include "bench/cluster/results/calm.h"
-#include "client/cli/commands/checker.h"
 #include "client/cli/commands/split_to.h"
 #include "client/cli/interrupt.h"
 #include "client/cli/signal_guard.h"
@@ -15,43 +17,10 @@
 namespace decree::cli {
 namespace {
 
-constexpr std::chrono::seconds kRunTimeout{10};
 constexpr int kRestoreTries = 3;
 constexpr std::size_t kMaxSteadyWindows = 8;
 // A rate that keeps swinging, as it does with waves of compactions, is averaged over this many.
 constexpr std::uint32_t kUnsteadyWindows = 6;
-// The planner needs new reports before it can tell that more is to do.
-constexpr double kBalancedHoldS = 1;
-// A new node may rightly stay empty, for example if the store is too small to split.
-constexpr double kEmptyNodeHoldS = 15;
-
-json::object SettingsJson(const RebalanceArgs& args, json::object size) {
-  constexpr const char* kDistributions[] = {"uniform", "zipfian", "latest"};
-  size.insert({{"running", args.running},
-               {"grow", args.running ? 0 : args.grow},
-               {"together", args.together},
-               {"drain", args.drain && !args.running},
-               {"node_cpu", json::value_from(args.node_cpu)},
-               {"auto_shards", args.auto_shards()},
-               {"balancer_on", args.balancer_on()},
-               {"keys", args.keys},
-               {"value_bytes", args.value_bytes},
-               {"workload", args.mix().name},
-               {"distribution", kDistributions[static_cast<int>(args.mix().keys)]},
-               {"protocol", args.protocol},
-               {"closed_loop", args.closed_loop},
-               {"in_flight", args.in_flight},
-               {"per_node", args.per_node},
-               {"warm_up", args.warm_up_s},
-               {"share", args.share},
-               {"rate", args.rate},
-               {"moves", args.moves},
-               {"split", args.split},
-               {"observe_s", args.observe_s},
-               {"phase_seconds", args.phase_seconds},
-               {"control", args.control}});
-  return size;
-}
 
 class RebalanceRun {
  public:
@@ -66,10 +35,10 @@ class RebalanceRun {
     run_.report = cluster_.Header("rebalance");
     run_.report["settings"] = SettingsJson(args_, cluster_.SaySize());
     run_.report["filling"] = FillingJson({}, {}, {});
-    Attempt([&] { args_.observe_s > 0 ? Observe() : Drive(original); });
+    run_.Attempt([&] { args_.observe_s > 0 ? Observe() : Drive(original); });
     RestoreBalancer();
     recorder_.Close();
-    Attempt([&] { cluster_.Stop(); });
+    run_.Attempt([&] { cluster_.Stop(); });
     if (args_.observe_s > 0 && !run_.timeline.empty()) {
       LabelObservedPhases(run_);
       bulk::interrupted = false;  // It only ends an observation, whose report is still wanted.
@@ -78,15 +47,6 @@ class RebalanceRun {
   }
 
  private:
-  // A run that fails still has a report.
-  void Attempt(const std::function<void()>& step) {
-    try {
-      step();
-    } catch (const std::exception& failure) {
-      run_.problems.emplace_back(failure.what());
-    }
-  }
-
   void Observe() {
     run_.report["cluster_settings"] = cluster_.Get("settings");
     recorder_.Fill();
@@ -117,7 +77,7 @@ class RebalanceRun {
     run_.report["cluster_settings"] = cluster_.Get("settings");
     json::object before, after;
     const auto compare = [&](json::object& digests) {
-      const auto step = [&] { digests = CompareReplicas(); };
+      const auto step = [&] { digests = CompareReplicas(cluster_, run_); };
       original != nullptr ? step() : WithoutBalancer(step);
     };
     compare(before);
@@ -128,8 +88,7 @@ class RebalanceRun {
     original != nullptr ? Repeat(*original) : RunPhases();
     recorder_.Finish();
     compare(after);
-    run_.report["digests"] = {
-        {"shards", ShardCount()}, {"unequal", unequal_}, {"before", before}, {"after", after}};
+    run_.report["digests"] = DigestsJson(before, after);
     const auto unwanted = [this](const json::value& move) {
       return !args_.auto_shards() || At(move, "phase") != "warm_up";
     };
@@ -272,7 +231,7 @@ class RebalanceRun {
       StartNode(began_s);
       if (started < at_once) continue;
       if (started == at_once) cluster_.Set({{"rebalance", "on"}});
-      AwaitFilled();
+      AwaitNewestFilled(cluster_, args_.balancer_on(), [this] { return recorder_.PollNodes(); });
       spreads.push_back(SpreadOf(recorder_.PollNodes()));
     }
     if (args_.balancer_on()) {
@@ -290,19 +249,6 @@ class RebalanceRun {
     BeginPhase("settle", "no node joins");
     run_.join_s = recorder_.Now();
     Settle();
-  }
-
-  void AwaitFilled() {
-    const std::uint32_t newest = cluster_.local()->nodes().back().id;
-    const auto filled = [newest](const json::value& node) {
-      return At(node, "id") == newest && At(node, "replicas") != 0;
-    };
-    const double poll_s = args_.balancer_on() ? 0.5 : 0.1;  // Polls use the nodes' CPU time.
-    AwaitBalanced(cluster_, poll_s, [&] {
-      if (std::ranges::none_of(List(recorder_.PollNodes(), "nodes"), filled))
-        return kEmptyNodeHoldS;
-      return args_.balancer_on() ? kBalancedHoldS : 0;
-    });
   }
 
   void StartNode(double phase_began_s) {
@@ -347,23 +293,6 @@ class RebalanceRun {
     }
   }
 
-  json::object CompareReplicas() {
-    cluster_.Say("comparing replicas");
-    const json::value shards = cluster_.Get("shards");
-    json::array digests;
-    std::size_t equal = 0;
-    for (const json::value& shard : List(shards, "shards")) {
-      if (Interrupted()) throw BenchFailure(GivenUp());
-      const ShardCheck check = OrThrow(CheckShard(cluster_.db(), Field(shard, "id"), kRunTimeout));
-      const json::array& replicas = List(check.answer, "replicas");
-      digests.emplace_back(replicas.empty() ? "-" : Field(replicas.front(), "digest"));
-      equal += check.equal;
-      if (!check.equal) run_.problems.push_back("shard " + check.shard + ": " + check.problem);
-    }
-    unequal_ = std::max(unequal_, digests.size() - equal);
-    return {{"equal", equal}, {"digests", digests}};
-  }
-
   void AwaitNode(const DemoNode& node, const std::function<bool(const json::value&)>& done) {
     const auto matches = [&](const json::value& one) {
       return At(one, "id") == node.id && done(one);
@@ -386,8 +315,7 @@ class RebalanceRun {
   Recording run_;
   Recorder recorder_;
   int phases_ = 0;
-  bool steady_ = true;       // false: the wait before the next calm interval was given up
-  std::size_t unequal_ = 0;  // shards, in the worse comparison
+  bool steady_ = true;  // false: the wait before the next calm interval was given up
   bool must_restore_ = false;
 };
 
@@ -403,6 +331,35 @@ Recording RecordRun(Context& context, const RebalanceArgs& args, const CpuGroups
 
 }  // namespace
 
+json::object SettingsJson(const RebalanceArgs& args, json::object size) {
+  constexpr const char* kDistributions[] = {"uniform", "zipfian", "latest"};
+  size.insert({{"running", args.running},
+               {"grow", args.running ? 0 : args.grow},
+               {"together", args.together},
+               {"drain", args.drain && !args.running},
+               {"node_cpu", json::value_from(args.node_cpu)},
+               {"auto_shards", args.auto_shards()},
+               {"balancer_on", args.balancer_on()},
+               {"keys", args.keys},
+               {"value_bytes", args.value_bytes},
+               {"workload", args.mix().name},
+               {"distribution", kDistributions[static_cast<int>(args.mix().keys)]},
+               {"protocol", args.protocol},
+               {"closed_loop", args.closed_loop},
+               {"in_flight", args.in_flight},
+               {"per_node", args.per_node},
+               {"warm_up", args.warm_up_s},
+               {"share", args.share},
+               {"rate", args.rate},
+               {"moves", args.moves},
+               {"split", args.split},
+               {"observe_s", args.observe_s},
+               {"phase_seconds", args.phase_seconds},
+               {"control", args.control}});
+  if (args.paired) size.insert({{"paired", true}, {"seconds", args.paired_s}});
+  return size;
+}
+
 Mix RebalanceArgs::mix() const {
   Mix mix = *FindMix(workload.empty() ? "a" : workload);
   if (workload.empty() || distribution == "uniform") mix.keys = KeyChoice::kUniform;
@@ -412,14 +369,18 @@ Mix RebalanceArgs::mix() const {
 
 BenchResult RunBench(Context& context, const RebalanceArgs& args) {
   const SignalGuard guard;
+  std::vector<double> cores = args.node_cpu;
+  if (args.paired_join) std::copy_n(args.node_cpu.begin(), args.nodes, std::back_inserter(cores));
   const std::unique_ptr<CpuGroups> cpu =
-      args.node_cpu.empty() ? nullptr : OrThrow(CpuGroups::Create(args.node_cpu));
-  if (const std::string shortage = CpuShortage(args.node_cpu); !shortage.empty())
+      cores.empty() ? nullptr : OrThrow(CpuGroups::Create(cores));
+  if (const std::string shortage = CpuShortage(cores); !shortage.empty())
     context.err << "warning: " << shortage << std::endl;
   if (args.running && args.rate <= 0)
     context.err << "warning: without --rate, this benchmark saturates the cluster" << std::endl;
   if (context.format() == Format::kPlain && context.format_text.empty())
     context.err << "note: a pipe gets tables without headers; add `-o table` for readable ones\n";
+  if (args.paired_join) return RunPairedJoin(context, args, *cpu);
+  if (args.paired) return RunPairedMoves(context, args, cpu.get());
   const Recording run = RecordRun(context, args, cpu.get(), nullptr);
   if (!args.control || !run.problems.empty() || Interrupted())
     return {RebalanceReport(run, nullptr), run.problems};

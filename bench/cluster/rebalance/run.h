@@ -11,12 +11,14 @@
 
 namespace decree::cli {
 
+inline constexpr std::chrono::seconds kRunTimeout{10};  // of each request
+
 struct RebalanceArgs : BenchArgs {
   RebalanceArgs() : BenchArgs{.nodes = 4, .shards = 16, .keys = 20'000, .value_bytes = 1024} {}
   Mix mix() const;
   bool auto_shards() const { return !running && shards == kAutoShards; }
   // What the cluster does by itself is then being measured, so it keeps its default settings.
-  bool balancer_on() const { return auto_shards() || !node_cpu.empty(); }
+  bool balancer_on() const { return paired ? paired_join : auto_shards() || !node_cpu.empty(); }
 
   std::string workload;      // empty: a, but uniform
   std::string distribution;  // empty: that of the workload
@@ -35,7 +37,14 @@ struct RebalanceArgs : BenchArgs {
   double observe_s = 0;  // above zero: it only records, for that long
   std::uint32_t phase_seconds = 10;
   bool control = true;
+  // With `paired`, `moves` run at once, and `phase_seconds` is the least length of a window.
+  bool paired = false;
+  bool paired_join = false;    // a control cluster runs beside one that grows
+  std::uint32_t paired_s = 0;  // how long the ratio is measured
 };
+
+// The report's `settings`. `size` has the cluster's `nodes` and `shards`.
+json::object SettingsJson(const RebalanceArgs& args, json::object size);
 
 BenchResult RunBench(Context& context, const RebalanceArgs& args);
 

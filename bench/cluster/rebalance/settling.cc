@@ -12,6 +12,10 @@ namespace {
 constexpr double kQuietPollS = 0.5;
 constexpr double kQuietCores = 0.15;
 constexpr int kQuietPolls = 120;
+// The planner needs new reports before it can tell that more is to do.
+constexpr double kBalancedHoldS = 1;
+// A new node may rightly stay empty, for example if the store is too small to split.
+constexpr double kEmptyNodeHoldS = 15;
 
 double SecondsAfter(std::chrono::steady_clock::time_point start) {
   return std::chrono::duration<double>(std::chrono::steady_clock::now() - start).count();
@@ -49,6 +53,19 @@ void AwaitBalanced(BenchCluster& cluster, double poll_s, const std::function<dou
     return false;
   };
   BenchCluster::Await("the end of all splits and moves", has_held, poll_s);
+}
+
+void AwaitNewestFilled(BenchCluster& cluster, bool balancer_on,
+                       const std::function<json::value()>& poll_nodes) {
+  const std::uint32_t newest = cluster.local()->nodes().back().id;
+  const auto filled = [newest](const json::value& node) {
+    return At(node, "id") == newest && At(node, "replicas") != 0;
+  };
+  const double poll_s = balancer_on ? 0.5 : 0.1;  // Polls use the nodes' CPU time.
+  AwaitBalanced(cluster, poll_s, [&] {
+    if (std::ranges::none_of(List(poll_nodes(), "nodes"), filled)) return kEmptyNodeHoldS;
+    return balancer_on ? kBalancedHoldS : 0;
+  });
 }
 
 void AwaitQuietNodes(BenchCluster& cluster) {

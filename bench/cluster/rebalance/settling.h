@@ -14,6 +14,10 @@ bool CleansUpSplit(const json::value& cluster);
 bool IsBalanced(BenchCluster& cluster);
 // Until that has held for the seconds that `hold_s` returns.
 void AwaitBalanced(BenchCluster& cluster, double poll_s, const std::function<double()>& hold_s);
+// Until the newest local node has its replicas. `poll_nodes` returns /v1/admin/nodes.
+// `balancer_on`: the balancer has its default settings, and follows the load.
+void AwaitNewestFilled(BenchCluster& cluster, bool balancer_on,
+                       const std::function<json::value()>& poll_nodes);
 // Until the local nodes have compacted what was filled in, but at most for a minute.
 void AwaitQuietNodes(BenchCluster& cluster);
 

@@ -46,6 +46,39 @@ void AddCapacityTarget(const json::value& report, json::array& targets) {
   targets.push_back(Compare(name, name, At(capacity, "ratio"), AtLeast(1), noise));
 }
 
+void AddCorrectnessTargets(const json::value& report, json::array& targets) {
+  targets.push_back(Compare("operations that break the order", "linearizability violations",
+                            Lookup(report, "/history/violations"), AtMost(0)));
+  if (At(report, "digests").is_null()) return;
+  targets.push_back(Compare("shards with unequal replicas", "shards whose replicas differ",
+                            Lookup(report, "/digests/unequal"), AtMost(0)));
+}
+
+json::object FailureTarget(const json::value& failed) {
+  return Compare("failed requests, unknown outcomes too",
+                 "failed requests, including unknown outcomes", failed, AtMost(0));
+}
+
+// A control has no target for its speed.
+json::array PairedTargets(const json::value& report) {
+  json::array targets;
+  const auto add = [&](const char* name, const char* pointer, const json::value& limit) {
+    targets.push_back(Compare(name, name, Lookup(report, pointer), limit));
+  };
+  const json::value& settings = At(report, "settings");
+  if (Number(settings, "moves") > 0) {
+    add("throughput with moves / calm", "/paired/throughput/ratio",
+        PhaseLimits(/*closed_loop=*/true).at("throughput"));
+  }
+  if (Number(settings, "grow") > 0)
+    add("throughput after the join / control", "/paired/capacity/ratio", AtLeast(1));
+  targets.push_back(FailureTarget(At(report, "failed")));
+  if (!At(report, "control_run").is_null())
+    add("failed requests of the control cluster", "/control_run/failed", AtMost(0));
+  AddCorrectnessTargets(report, targets);
+  return targets;
+}
+
 }  // namespace
 
 // In a closed loop, latency mirrors the throughput and says nothing more.
@@ -112,7 +145,9 @@ json::value WorstPhase(const json::value& report, const std::string& figure) {
 }
 
 json::array RebalanceTargets(const json::value& report) {
-  const json::object limits = PhaseLimits(Lookup(report, "/settings/closed_loop") == true);
+  if (Lookup(report, "/settings/paired") == true) return PairedTargets(report);
+  const bool closed_loop = Lookup(report, "/settings/closed_loop") == true;
+  const json::object limits = PhaseLimits(closed_loop);
   // Three nodes hold every shard, so another joins before the manual moves.
   const bool joins_first =
       Lookup(report, "/settings/nodes") == 3 && Lookup(report, "/settings/grow") != 0;
@@ -139,9 +174,11 @@ json::array RebalanceTargets(const json::value& report) {
   };
   const std::string of = joins_first ? ", of the control run" : ", of before";
   add_worst("throughput while shards move" + of, "lowest throughput / calm", "throughput");
+  // Keeping up with a fixed rate says nothing about the capacity that moves take.
+  if (json::value& text = targets.back().at("met_text"); !closed_loop && text == "yes")
+    text = "not judged at a fixed rate";
   add_worst("p99 while shards move" + of, "highest p99 / calm", "p99");
-  add("failed requests, unknown outcomes too", "failed requests, including unknown outcomes",
-      "/failed", 0);
+  targets.push_back(FailureTarget(At(report, "failed")));
   add_worst("median pause of a switch, ms", "highest median write pause, ms", "pause_ms");
   // A balancer that is left to itself follows the load, and does not aim at equal counts.
   if (Lookup(report, "/settings/grow") != 0 && Lookup(report, "/settings/balancer_on") != true) {
@@ -150,9 +187,7 @@ json::array RebalanceTargets(const json::value& report) {
     add("bytes moved to fill, of the least", "bytes moved to new nodes / minimum",
         "/filling/bytes_of_least", 1.1);
   }
-  add("operations that break the order", "linearizability violations", "/history/violations", 0);
-  if (!At(report, "digests").is_null())
-    add("shards with unequal replicas", "shards whose replicas differ", "/digests/unequal", 0);
+  AddCorrectnessTargets(report, targets);
   if (!WorstPhase(report, "worst_second").is_null())
     add_worst("worst second", "worst second / calm", "worst_second");
   AddCapacityTarget(report, targets);

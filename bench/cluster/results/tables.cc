@@ -146,6 +146,30 @@ void PrintRebalance(Context& context, const json::value& report) {
   PrintChecks(context.out, report);
 }
 
+void PrintPaired(Context& context, const json::value& report) {
+  const json::value& paired = At(report, "paired");
+  const json::array ratios = MembersOf(paired, {"capacity", "throughput", "p99"});
+  if (!ratios.empty()) {
+    context.out << '\n';
+    context.Show(report, TableOf(ratios, context.format(),
+                                 {{"FIGURE", "/name"},
+                                  {"RATIO", "/ratio", 3},
+                                  {"95% LOW", "/low", 3},
+                                  {"95% HIGH", "/high", 3}}));
+    context.out << (At(paired, "capacity").is_null()
+                        ? "Windows with moves, relative to the calm windows beside them.\n"
+                        : "Relative to the control cluster: capacity after the join, the others "
+                          "during it.\n")
+                << "\nmoved: " << FormatBytes(Number(paired, "bytes_per_s")) << "/s\n";
+  }
+  if (const json::value& cpu = At(paired, "cpu_ns_per_byte"); !cpu.is_null()) {
+    context.out << "extra CPU time of the nodes: " << Digits(At(cpu, "mean"), 1)
+                << " ns per byte moved (" << Digits(At(cpu, "low"), 1) << " to "
+                << Digits(At(cpu, "high"), 1) << ")\n";
+  }
+  PrintChecks(context.out, report);
+}
+
 // Sentences, so that a script does not take them for rows of a table.
 void PrintCosts(std::ostream& out, const json::value& report) {
   out << "\nRelative to the calm intervals beside each phase:\n";
@@ -170,7 +194,8 @@ void PrintReport(Context& context, const json::value& report) {
   if (context.json_wanted()) return void(context.Show(report, {}));
   if (At(report, "targets").is_null()) return PrintServed(context, report);
   if (rebalance && List(report, "phases").empty()) return;  // the load never began
-  (rebalance ? PrintRebalance : PrintMoveSpeeds)(context, report);
+  const bool paired = Lookup(report, "/settings/paired") == true;
+  (paired ? PrintPaired : rebalance ? PrintRebalance : PrintMoveSpeeds)(context, report);
   const Format format = context.format();
   context.out << '\n';
   const bool plain = format == Format::kPlain;
@@ -180,7 +205,9 @@ void PrintReport(Context& context, const json::value& report) {
                                 {"MEASURED", plain ? "/reached" : "/reached_text", 2},
                                 {"MET", plain ? "/met" : "/met_text"}}));
   PrintCapacity(context.out, report);
-  if (rebalance) PrintCosts(context.out, report);
+  if (rebalance && !paired) PrintCosts(context.out, report);
+  if (!At(report, "paired").is_null())
+    context.out << '\n' << Field(report, "summary") << '\n' << Field(report, "headline") << '\n';
 }
 
 }  // namespace decree::cli

@@ -58,6 +58,21 @@ TEST(BenchTargetsTest, TheWorstPhaseIsJudgedAgainstTheCalmOnBothSides) {
             "Worst phase: drain, with 0.85 times the calm throughput.");
 }
 
+TEST(BenchTargetsTest, KeepingUpWithAFixedRateIsNotShownAsAMetTarget) {
+  const auto target_of = [](std::uint64_t rate, bool closed_loop) {
+    Recording run;
+    run.report["settings"] = {{"closed_loop", closed_loop}};
+    AddSeconds(run, "baseline", 2, 1000);
+    AddSeconds(run, "drain", 2, rate);
+    AddSeconds(run, "after", 2, 1000);
+    return Lookup(RebalanceReport(run, nullptr), "/targets/0");
+  };
+  EXPECT_EQ(Field(target_of(1000, false), "met_text"), "not judged at a fixed rate");
+  EXPECT_EQ(At(target_of(1000, false), "met"), true) << "--judge and scripts read it";
+  EXPECT_EQ(Field(target_of(900, false), "met_text"), "no");
+  EXPECT_EQ(Field(target_of(1000, true), "met_text"), "yes");
+}
+
 TEST(BenchTargetsTest, AStallIsFoundInALongPhaseAndInAShortOne) {
   for (const int seconds : {200, 1}) {
     Recording run = RunWithDrain(seconds, 1000);

@@ -56,6 +56,19 @@ TEST_F(LoadTest, LatencyCountsWhereARequestWasDueAndSuccessWhereItEnded) {
   EXPECT_EQ(load.failed() + 1, load.requests());
 }
 
+TEST_F(LoadTest, ACutSeparatesIntervalsOfOneName) {
+  Load load(Source(), {.in_flight = 1}, "same");
+  load.Start();
+  Answer({});
+  const double from_s = load.Cut("same");
+  Answer({});
+  Answer({});
+  const double to_s = load.Cut("same");
+  Answer({});
+  EXPECT_EQ(Stop(load).at(0).completed, 4U);
+  EXPECT_EQ(Between(load.Stop(), from_s, to_s).completed, 2U);
+}
+
 TEST_F(LoadTest, AClosedLoopGrowsAndShrinks) {
   Load load(Source(), {.in_flight = 1}, "first");
   load.Start();

@@ -1,0 +1,38 @@
+#include "bench/cluster/rebalance/replica_digests.h"
+
+#include <algorithm>
+
+#include "bench/cluster/rebalance/run.h"
+#include "client/cli/commands/checker.h"
+#include "client/cli/interrupt.h"
+
+namespace decree::cli {
+
+json::object CompareReplicas(BenchCluster& cluster, Recording& run) {
+  cluster.Say("comparing replicas");
+  const json::value shards = cluster.Get("shards");
+  json::array digests;
+  std::size_t equal = 0;
+  for (const json::value& shard : List(shards, "shards")) {
+    if (Interrupted()) throw BenchFailure(GivenUp());
+    const ShardCheck check = OrThrow(CheckShard(cluster.db(), Field(shard, "id"), kRunTimeout));
+    const json::array& replicas = List(check.answer, "replicas");
+    digests.emplace_back(replicas.empty() ? "-" : Field(replicas.front(), "digest"));
+    equal += check.equal;
+    if (!check.equal) run.problems.push_back("shard " + check.shard + ": " + check.problem);
+  }
+  return {{"equal", equal}, {"digests", digests}};
+}
+
+json::object DigestsJson(const json::object& before, const json::object& after) {
+  const auto shards = [](const json::object& one) { return one.at("digests").as_array().size(); };
+  const auto unequal = [&](const json::object& one) {
+    return shards(one) - one.at("equal").to_number<std::size_t>();
+  };
+  return {{"shards", shards(after)},
+          {"unequal", std::max(unequal(before), unequal(after))},
+          {"before", before},
+          {"after", after}};
+}
+
+}  // namespace decree::cli
