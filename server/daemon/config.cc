@@ -141,7 +141,7 @@ std::optional<ConfigOutcome> ParseFlags(std::vector<std::string> arguments, Flag
     if (extras && !app.remaining().empty()) return RefuseExtras(app);
     std::ostringstream out, err;
     const bool wanted = app.exit(error, out, err) == 0;
-    return wanted ? Stop(0, out.str()) : Stop(2, "decreed: " + err.str());
+    return wanted ? Stop(0, out.str()) : Stop(2, "decreed: " + WithoutUrls(err.str()));
   }
   for (const Setting& setting : AllSettings()) {
     const bool given = app.count(std::string("--") + setting.name) > 0;
@@ -312,7 +312,8 @@ Result<DaemonConfig> ToConfig(const Settings& settings) {
         SetNumber(settings, "lease-drift-ppm", &server.consensus.lease_drift_ppm),
         SetMillis(settings, "sleep-after-ms", &server.consensus.sleep_after),
         SetMillis(settings, "slow-request-ms", &server.slow_request),
-        SetNumber(settings, "workers", &workers), SetShards(settings, &server.shards),
+        SetNumber(settings, "workers", &workers),
+        SetShards(settings, &server.shards),
         SetNumber(settings, "compare-every-s", &server.compare_every_s),
         SetNumber(settings, "replicas", &server.replicas),
         SetNumber(settings, "bootstrap-expect", &server.bootstrap_expect),
@@ -321,7 +322,8 @@ Result<DaemonConfig> ToConfig(const Settings& settings) {
         SetDuration(settings, "backup-keep-all", &server.backup.keep_all),
         SetDuration(settings, "backup-keep", &server.backup.keep),
         SetSwitch(settings, "restore-if-new", &server.backup.restore_if_new),
-        SetMemory(settings, &server.memory_bytes), SetLog(settings, &config)}) {
+        SetMemory(settings, &server.memory_bytes),
+        SetLog(settings, &config)}) {
     if (!status) return status.error();
   }
   server.workers = workers;

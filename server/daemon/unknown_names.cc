@@ -57,11 +57,17 @@ std::string HintForKey(const std::string& key) {
   return HintForName(key, SettingNames(), [](const std::string& name) { return "'" + name + "'"; });
 }
 
+std::string WithoutUrls(const std::string& text) {
+  const std::size_t scheme = text.find("://");
+  if (scheme == std::string::npos) return text;
+  const std::size_t line_end = std::min(text.find('\n', scheme), text.size());
+  return text.substr(0, scheme) + "://..." + WithoutUrls(text.substr(line_end));
+}
+
 std::string UnexpectedWord(const std::string& word, const std::vector<std::string>& flags) {
   if (!word.starts_with('-')) {
-    const std::size_t scheme = word.find("://");  // the rest of a URL may hold a secret
-    const std::string shown = scheme == word.npos ? word : word.substr(0, scheme) + "://...";
-    return "unexpected argument '" + shown + "'; every value follows a flag, as in --data DIR";
+    return "unexpected argument '" + WithoutUrls(word) +
+           "'; every value follows a flag, as in --data DIR";
   }
   const std::string flag = word.substr(0, word.find('='));
   const std::string name = flag.substr(std::min(flag.find_first_not_of('-'), flag.size()));

@@ -9,6 +9,9 @@ namespace decree {
 // "; did you mean 'shards'?", or nothing.
 std::string HintForKey(const std::string& key);
 
+// Cuts each line after the scheme of its first URL, because the rest may hold a secret.
+std::string WithoutUrls(const std::string& text);
+
 // The error for a word on the command line that no flag took. `flags` are without dashes.
 std::string UnexpectedWord(const std::string& word, const std::vector<std::string>& flags);
 

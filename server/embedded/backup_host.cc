@@ -37,6 +37,12 @@ bool BackupHost::AwaitsRestore() const {
   return awaits;
 }
 
+bool BackupHost::NeverAdmittedClients() const {
+  bool never = false;
+  WithCore([&never](const node::NodeCore& core) { never = core.NeverAdmittedClients(); });
+  return never;
+}
+
 Status BackupHost::EndRestoreWait() {
   constexpr std::chrono::milliseconds kStopCheckInterval{50};
   const auto saved = std::make_shared<std::promise<Status>>();

@@ -24,6 +24,7 @@ class BackupHost {
   ClusterId cluster() const { return cluster_; }
   bool LeadsPlacement() const;
   bool AwaitsRestore() const;
+  bool NeverAdmittedClients() const;
   Status EndRestoreWait();  // blocks
   Client NewClient() const;
   void Log(LogLevel level, const std::string& line) const;

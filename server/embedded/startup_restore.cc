@@ -40,6 +40,13 @@ bulk::RestoreRequest StartupRequest() {
   return {.resume = true, .timeout = kBulkTimeout, .if_absent = true};
 }
 
+Error NotNew(const std::string& backup) {
+  return {Errc::kPreconditionFailed,
+          "this store is not new: it holds keys that this node did not restore from " + backup +
+              ". To keep them, start without --restore-if-new. To restore, start with empty data "
+              "directories"};
+}
+
 }  // namespace
 
 StartupRestore::StartupRestore(BackupHost& host, objects::Location location,
@@ -102,6 +109,13 @@ Status StartupRestore::Restore(const bulk::Repository& repository, Client& db) {
   if (index->id.cluster == host_.cluster().value) return {};  // a former leader has just finished
   const std::string backup =
       "the backup of " + FormatRfc3339(index->id.time_ms) + " from " + location_.name();
+  // Keys that clients wrote, such as by restoring an earlier backup, can look like an interrupted
+  // restore. Resuming it would bring back keys that their owner did not want.
+  if (!may_resume_ && !host_.NeverAdmittedClients()) {
+    const Status empty = bulk::CheckRestoreTarget({.timeout = kBulkTimeout}, db);
+    if (!empty) return empty.error() == Errc::kPreconditionFailed ? NotNew(backup) : empty.error();
+  }
+  may_resume_ = true;
   if (!fetched_ || fetched_id_ != index->id) {
     host_.Log(LogLevel::kInfo, "restoring " + backup);
     fetched_.reset();
@@ -111,13 +125,7 @@ Status StartupRestore::Restore(const bulk::Repository& repository, Client& db) {
     fetched_ = *std::move(fetched);
   }
   const Result<bulk::RestoreReport> done = bulk::Restore(StartupRequest(), fetched_->backup, db);
-  if (!done && done.error() == Errc::kPreconditionFailed) {
-    return Error(Errc::kPreconditionFailed,
-                 "this store is not new: it holds keys that are not from " + backup +
-                     ". To keep them, start without --restore-if-new. To restore, start with empty "
-                     "data directories");
-  }
-  if (!done) return done.error();
+  if (!done) return done.error() == Errc::kPreconditionFailed ? NotNew(backup) : done.error();
   host_.Log(LogLevel::kInfo, "restored " + backup + ": " + std::to_string(done->records) +
                                  " records, " + std::to_string(done->expired) + " had expired");
   return {};

@@ -31,6 +31,7 @@ class StartupRestore {
   std::optional<bulk::BackupId> fetched_id_;
   std::optional<bulk::FetchedBackup> fetched_;
   bool restored_ = false;
+  bool may_resume_ = false;  // the store's keys can only be those of a restore at a start
 };
 
 }  // namespace decree

@@ -168,12 +168,13 @@ void NodeCore::Admin(AdminRequest request, Duration timeout,
 bool NodeCore::LeadsPlacement() const { return impl_->leads_placement && ready(); }
 
 void NodeCore::SetBackupState(BackupState state) {
-  impl_->control_executor().Post([impl = impl_.get(), state = std::move(state)] {
-    impl->control->backups().SetState(state);
-  });
+  impl_->control_executor().Post(
+      [impl = impl_.get(), state = std::move(state)] { impl->control->backups().SetState(state); });
 }
 
 bool NodeCore::AwaitsRestore() const { return impl_->awaits_restore; }
+
+bool NodeCore::NeverAdmittedClients() const { return impl_->never_admitted_clients; }
 
 void NodeCore::EndRestoreWait(std::function<void(Status)> done) {
   impl_->control_executor().Post([impl = impl_.get(), done = std::move(done)] {

@@ -81,6 +81,8 @@ class NodeCore final : public NodeDoor {
   // restore_if_new is set, and meta/ does not remember that the wait has ended. The node's own
   // routers, Call and its peers are served meanwhile. True until Start has read meta/.
   bool AwaitsRestore() const override;
+  // While it waits: it has done so since it was created.
+  bool NeverAdmittedClients() const;
   // Saves the end of the wait, and then admits clients. After an error the node still waits.
   // `done` runs on worker 0, so never once the workers have stopped.
   void EndRestoreWait(std::function<void(Status)> done);

@@ -258,6 +258,38 @@ def test_an_empty_cluster_does_not_bury_the_backups_of_another(cluster):
     await_backup(new)
 
 
+def test_a_store_that_has_served_is_restored_only_while_it_is_empty(cluster):
+    url = f"file://{cluster.path('backups')}"
+    old = cluster.first(1)
+    put(old, "good")
+    earlier = cluster.path("earlier")
+    expect(cluster.cli("backup", earlier).returncode == 0, "the first backup failed")
+    put(old, "bad")
+    expect(cluster.cli("backup", url).returncode == 0, "the second backup failed")
+    old.kill()
+    flags = ["--backup-to", url, "--restore-if-new"]
+
+    node = cluster.first(1)
+    expect(cluster.cli("restore", earlier).returncode == 0, "the restore failed")
+    node.terminate()
+    node.flags += flags
+    for _ in range(2):
+        node.start()
+        until("it refuses", lambda: b"not new" in node.call("GET", "/readyz").body)
+        node.terminate()
+    del node.flags[-len(flags):]
+    node.start()
+    expect(all_records(cluster) == {"good": "v"}, f"keys came back: {all_records(cluster)}")
+    node.kill()
+
+    empty = cluster.first(1)
+    empty.terminate()
+    empty.flags += flags
+    empty.start()
+    await_ready([empty])
+    expect(all_records(cluster) == {"good": "v", "bad": "v"}, f"{all_records(cluster)}")
+
+
 def test_an_unreachable_store_never_counts_as_empty(cluster):
     with FaultyS3() as s3:
         schedule(cluster, s3.url(), s3.environment, restore=True)

@@ -133,6 +133,7 @@ def test_usage_errors_suggest_what_to_type(cluster):
     for arguments, words in ((["--port", "4999"], "'--port'; did you mean --listen or --http?"),
                              (["--data-dir=d"], "'--data-dir'; did you mean --data?"),
                              (["--chek-config"], "did you mean --check-config?"),
+                             (["--restore-if-new=s3://id:secret@b"], "= s3://...\n"),
                              (["./d"], "unexpected argument './d'")):
         done = _run(cluster, "decreed", *arguments)
         expect(done.returncode == 2 and words in done.stderr, f"{done}")

@@ -19,6 +19,7 @@ Result<Extent> PackWriter::Add(std::string_view piece) {
     extent = Append(shared_, piece);
   }
   if (const Status stored = Store(full); !stored) return stored.error();
+  buffers_.Return(std::move(full.bytes));
   return extent;
 }
 
@@ -28,7 +29,7 @@ Extent PackWriter::Append(Pack& pack, std::string_view piece) {
   const ObjectCipher& cipher = repository_.options().cipher;
   if (pack.bytes.empty()) {
     pack.id = {upload_, next_number_++};
-    pack.bytes.reserve(kPackBytes + cipher.overhead());  // growing by doubling would need more
+    pack.bytes = buffers_.Take();
   }
   const std::size_t offset = pack.bytes.size();
   cipher.Append(pack.id.Name(), piece, pack.bytes);

@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 
+#include "client/bulk/location/buffer_pool.h"
 #include "client/bulk/location/repository.h"
 
 namespace decree::bulk {
@@ -17,12 +18,15 @@ namespace decree::bulk {
 class PackWriter {
  public:
   PackWriter(const Repository& repository, UploadId upload)
-      : repository_(repository), upload_(upload) {}
+      : repository_(repository),
+        upload_(upload),
+        buffers_(kPackBytes + repository.options().cipher.overhead()) {}
 
   // The extent is stored once Flush has succeeded. After an error of the store, all calls fail.
   Result<Extent> Add(std::string_view piece);
   Status Flush();  // when no Add is running
 
+  BufferPool& buffers() { return buffers_; }  // each holds a piece or a pack
   std::uint64_t bytes_uploaded() const { return bytes_uploaded_; }
 
  private:
@@ -36,6 +40,7 @@ class PackWriter {
 
   const Repository& repository_;
   const UploadId upload_;
+  BufferPool buffers_;
   std::atomic<std::uint32_t> next_number_{0};
   std::atomic<std::uint64_t> bytes_uploaded_{0};
   std::mutex mutex_;

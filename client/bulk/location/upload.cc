@@ -15,7 +15,6 @@ namespace {
 Status ReadPiece(const BackupFile& file, const BackupSource& source, std::uint64_t offset,
                  std::size_t size, std::string& ahead, std::string& piece) {
   piece.clear();
-  piece.reserve(size);
   while (piece.size() < size) {
     if (ahead.empty()) {
       Result<std::string> bytes = source.read(file, offset + piece.size());
@@ -115,13 +114,13 @@ bool Upload::Reuse(IndexFile& file) {
   return found != stored_.end();
 }
 
-Result<IndexFile> Upload::CopyFile(const BackupFile& file, const BackupSource& source) {
+Result<IndexFile> Upload::CopyFile(const BackupFile& file, const BackupSource& source,
+                                   std::string& piece) {
   const std::optional<std::uint64_t> expected = ParseHex64(file.checksum);
   IndexFile copy{file.name, file.bytes, expected.value_or(0), {}};
   if (expected && Reuse(copy)) return copy;
   FileChecksum sum;
   std::string ahead;
-  std::string piece;
   for (std::uint64_t offset = 0; offset < file.bytes; offset += kPackBytes) {
     const std::size_t size = std::min<std::uint64_t>(kPackBytes, file.bytes - offset);
     const Status read = ReadPiece(file, source, offset, size, ahead, piece);
@@ -144,11 +143,13 @@ Result<IndexFile> Upload::CopyFile(const BackupFile& file, const BackupSource& s
 
 Result<IndexShard> Upload::CopyShard(BackupRange range, const BackupSource& source) {
   IndexShard shard{range.id, range.depth, source.node, {}};
+  std::string piece = packs_.buffers().Take();
   for (const BackupFile& file : source.files) {
-    Result<IndexFile> copy = CopyFile(file, source);
+    Result<IndexFile> copy = CopyFile(file, source, piece);
     if (!copy) return copy.error();
     shard.files.push_back(*std::move(copy));
   }
+  packs_.buffers().Return(std::move(piece));
   return shard;
 }
 

@@ -55,7 +55,8 @@ class Upload {
   Status ChooseBase(const std::vector<ListedBackup>& backups);
   void BuildOn(const BackupIndex& base);
   bool Reuse(IndexFile& file);
-  Result<IndexFile> CopyFile(const BackupFile& file, const BackupSource& source);
+  Result<IndexFile> CopyFile(const BackupFile& file, const BackupSource& source,
+                             std::string& piece);
   Status CheckDuration() const;
   Status CheckStored(const BackupIndex& index) const;
 

@@ -139,7 +139,7 @@ struct NodeOptions {  // only `dirs` is needed
   std::chrono::milliseconds backup_keep = std::chrono::days(30);  // and one a day for so long
   // If `backup_to` holds only other clusters' backups, Open restores the newest before it returns.
   // It fails if that is impossible, or if the location is unreachable for `join_timeout`. Once an
-  // Open has succeeded, later ones do not look at the location.
+  // Open has succeeded with this option, later ones do not look at the location.
   bool restore_if_new = false;
 };
 

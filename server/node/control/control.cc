@@ -146,7 +146,7 @@ void Control::OnBooted(Result<BootResult> boot) {
   format_.Use(boot->format_level);
   node_->transport->SetIdentity(identity_.cluster, identity_.node);
   tokens_.Start(std::move(boot->tokens));
-  backups_.Start();
+  backups_.Start(boot->created);
   if (boot->map) maps_.Offer(std::move(*boot->map));
   const Duration timeout = node_->config.join_timeout;
   if (timeout > Duration{0} && maps_.map() && rebalance::IsProvisional(*maps_.map())) {

@@ -21,6 +21,7 @@ struct NodeShared : NodeResources {
   std::atomic<bool> stopping{false};
   std::atomic<bool> leads_placement{false};
   std::atomic<bool> awaits_restore{false};
+  std::atomic<bool> never_admitted_clients{false};  // meaningful while it awaits a restore
 
   Worker& WorkerOf(ShardId shard) { return *workers[WorkerIndexOf(shard, workers.size())]; }
   // Any thread.

@@ -92,6 +92,7 @@ Boot::Boot(ControlContext& node, Catalogs& catalogs, Done done)
       lost_disk_(node.config.lost_disk) {}
 
 void Boot::Finish(Result<BootResult> result) {
+  if (result) result->created = created_;
   Done done = std::move(done_);
   done_ = nullptr;
   if (done) done(std::move(result));
@@ -101,6 +102,7 @@ void Boot::Run() {
   const Result<std::optional<Identity>> identity = LoadIdentity();
   if (!identity) return Finish(identity.error());
   if (*identity) return Rejoin(**identity);
+  created_ = true;
   Begin();
 }
 

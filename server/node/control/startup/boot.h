@@ -22,6 +22,7 @@ struct BootResult {
   rebalance::TokenList tokens;  // of a node that has just joined
   FormatLevel format_level = kFirstFormatLevel;
   bool rejoined = false;  // the cluster may know these disks from an earlier run
+  bool created = false;   // the disks held no identity before this start
 };
 
 class Boot : public std::enable_shared_from_this<Boot> {
@@ -52,6 +53,7 @@ class Boot : public std::enable_shared_from_this<Boot> {
   std::optional<Error> lost_disk_;  // not all disks work
   std::set<std::string> refusals_;  // each is logged once
   std::optional<Instant> join_by_;  // none: there is no hurry
+  bool created_ = false;
 };
 
 // The record this node registers under; `id` 0 before it has one.

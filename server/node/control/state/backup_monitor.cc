@@ -13,26 +13,35 @@ namespace {
 // Its value is the cluster's id. Earlier releases ignore the key, so it is written at every format
 // level. If it is lost, the node only looks at the location once more.
 constexpr std::string_view kRestoreWaitEndedKey = "restore_wait_ended";
+// Likewise. The node was created with restore_if_new, so it admitted no client before the wait
+// ended.
+constexpr std::string_view kCreatedWaitingKey = "restore_wait_began";
 constexpr int kIntervalsUntilStale = 3;
 // For a new leader to list the location. A store that hangs must not hide the alarm for longer.
 constexpr Duration kFirstListingTimeout = 5s;
 
 }  // namespace
 
-void BackupMonitor::Start() {
+void BackupMonitor::Start(bool created) {
   known_since_ = node_.control_executor().Now();
-  if (!node_.awaits_restore) return;
-  std::vector<Catalog*> lacking;
-  for (Catalog* catalog : catalogs_.Working()) {
-    const auto saved = catalog->disk().GetMeta(kRestoreWaitEndedKey);
-    if (saved && *saved == Encode(node_.cluster()) && !DECREE_BUG(RESTORE_WAIT_FORGOTTEN)) {
-      node_.awaits_restore = false;
-    } else {
-      lacking.push_back(catalog);
-    }
-  }
-  // A new disk may one day be the only one.
-  if (!node_.awaits_restore) SaveEndOfWait(lacking, [](const Status&) {});
+  const std::vector<Catalog*> working = catalogs_.Working();
+  const auto lacking = [&](std::string_view key) {
+    std::vector<Catalog*> found = working;
+    std::erase_if(found, [&](Catalog* catalog) {
+      const auto saved = catalog->disk().GetMeta(key);
+      return saved && *saved == Encode(node_.cluster());
+    });
+    return found;
+  };
+  const bool created_waiting =
+      created ? node_.awaits_restore.load() : lacking(kCreatedWaitingKey) != working;
+  if (!node_.awaits_restore && !created_waiting) return;
+  const std::vector<Catalog*> unaware = lacking(kRestoreWaitEndedKey);
+  if (unaware != working && !DECREE_BUG(RESTORE_WAIT_FORGOTTEN)) node_.awaits_restore = false;
+  // A start without the flag also ends the wait. A new disk may one day be the only one.
+  if (!node_.awaits_restore) return Save(kRestoreWaitEndedKey, unaware, [](const Status&) {});
+  node_.never_admitted_clients = created_waiting;
+  if (created) Save(kCreatedWaitingKey, working, [](const Status&) {});
 }
 
 void BackupMonitor::SetState(BackupState state) {
@@ -56,17 +65,18 @@ void BackupMonitor::OnLeadership(bool leads) {
 void BackupMonitor::EndRestoreWait(std::function<void(Status)> done) {
   if (!node_.awaits_restore) return done({});
   if (!node_.serving) return done(Error(Errc::kUnavailable, "this node is starting or stopping"));
-  SaveEndOfWait(catalogs_.Working(), [this, done = std::move(done)](const Status& saved) {
-    if (saved) node_.awaits_restore = false;
-    done(saved);
-  });
+  Save(kRestoreWaitEndedKey, catalogs_.Working(),
+       [this, done = std::move(done)](const Status& saved) {
+         if (saved) node_.awaits_restore = false;
+         done(saved);
+       });
 }
 
 // One disk is enough.
-void BackupMonitor::SaveEndOfWait(const std::vector<Catalog*>& catalogs,
-                                  std::function<void(Status)> done) {
-  const auto save = [value = Encode(node_.cluster())](Catalog& catalog) {
-    return catalog.disk().PutMeta(kRestoreWaitEndedKey, value);
+void BackupMonitor::Save(std::string_view key, const std::vector<Catalog*>& catalogs,
+                         std::function<void(Status)> done) {
+  const auto save = [key, value = Encode(node_.cluster())](Catalog& catalog) {
+    return catalog.disk().PutMeta(key, value);
   };
   catalogs_.WriteAll(catalogs, save, [this, done = std::move(done)](const auto& outcomes) {
     Status result = Error(Errc::kIo, "this node has no working disk");

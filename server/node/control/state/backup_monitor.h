@@ -1,9 +1,10 @@
-// Keeps the state of scheduled backups, decides when they are stale, and remembers in meta/ that
-// the wait of restore_if_new has ended. Worker 0 only.
+// Keeps the state of scheduled backups, decides when they are stale, and remembers in meta/ how
+// far the wait of restore_if_new has come. Worker 0 only.
 #pragma once
 
 #include <functional>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "server/node/common/backup_state.h"
@@ -16,7 +17,7 @@ class BackupMonitor {
  public:
   BackupMonitor(ControlContext& node, Catalogs& catalogs) : node_(node), catalogs_(catalogs) {}
 
-  void Start();  // once the node knows its cluster
+  void Start(bool created);  // once the node knows its cluster; `created`: in this start
   void SetState(BackupState state);
   void OnLeadership(bool leads);  // of the placement group
   void EndRestoreWait(std::function<void(Status)> done);
@@ -26,7 +27,8 @@ class BackupMonitor {
 
  private:
   bool IsStale() const;
-  void SaveEndOfWait(const std::vector<Catalog*>& catalogs, std::function<void(Status)> done);
+  void Save(std::string_view key, const std::vector<Catalog*>& catalogs,
+            std::function<void(Status)> done);
 
   ControlContext& node_;
   Catalogs& catalogs_;
