@@ -41,12 +41,11 @@ def _serves(node: Node, node_id: int, target: str, value: bytes) -> bool:
     return False
 
 
-def measure(subject: Subject) -> Iterator[Figure]:
+def seconds_to_recover(subject: Subject, cluster: Cluster, keys: int) -> float:
     """A replica has caught up when it returns a value that was written while it was down."""
-    cluster = subject.cluster
     cluster.wait_until_settled()
     targets, node = _one_key_per_shard(cluster), cluster.nodes[-1]
-    with subject.load("put", wrk.UNTIL_STOPPED):
+    with subject.load("put", wrk.UNTIL_STOPPED, keys=keys, address=cluster.entry.http):
         time.sleep(subject.sizes.seconds)
         node.kill()
     value = b"%d" % time.time_ns()  # differs from the values of earlier rounds
@@ -57,4 +56,9 @@ def measure(subject: Subject) -> Iterator[Figure]:
     for target in targets:
         wait_until(f"the restarted node serves {target}",
                    functools.partial(_serves, node, node.id, target, value), every=0.02)
-    yield Figure("restart: s", time.monotonic() - started, at_most(1 / 3, of_release=True))
+    return time.monotonic() - started
+
+
+def measure(subject: Subject) -> Iterator[Figure]:
+    yield Figure("restart: s", seconds_to_recover(subject, subject.cluster, subject.sizes.keys),
+                 at_most(1 / 3, of_release=True))

@@ -4,11 +4,11 @@ import time
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
-from . import (bulk, bulk_options, busy_watch, capacity, contention, distance, embedded, expiry,
-               failover, floor, harness, http_rates, idle, large_shard, memory, move, native,
-               overload, peers, placement, python_writes, range_commit, ranges, rates, read_cost,
-               read_leases, rebalance, reclaim, request_cpu, restart, restore, scale_out, small,
-               snapshots, space, split, tail, tenfold, tombstones, watch, weak_node)
+from . import (bulk, bulk_options, busy_watch, capacity, contention, dips, distance, embedded,
+               expiry, failover, floor, harness, http_rates, idle, large_shard, memory, move,
+               native, overload, peers, placement, python_writes, range_commit, ranges, rates,
+               read_cost, read_leases, rebalance, reclaim, request_cpu, restart, restore, scale_out,
+               small, snapshots, space, split, tail, tenfold, tombstones, watch, weak_node)
 from .rebalance import Scenario
 from .report import Figure, Report, number
 from .subject import Step, Subject
@@ -107,6 +107,7 @@ ROWS = {
     "capacity-weak-layouts": Row((weak_node.layouts,), max_rounds=None, default=False),
     "capacity-auto": Row((capacity.AUTO.measure,), max_rounds=None, default=False),
     "auto-saturated": Row((capacity.auto_saturated,), max_rounds=None, default=False),
+    "dips": Row((dips.measure,), max_rounds=None, default=False),
     "move": Row((move.measure,)),
     "deletes": Row((tombstones.measure,)),
     "queue": Row((tombstones.busy_queue,)),

@@ -75,6 +75,13 @@ void MergeSmallTables(rocksdb::DB& db, RocksShared& shared, RowsUse& use) {
   ReportIfUnreadable(use, db.CompactFiles(options, names, /*output_level=*/0), db.GetName());
 }
 
+int CountWaitingLevel0Tables(rocksdb::DB& db) {
+  rocksdb::ColumnFamilyMetaData tables;
+  db.GetColumnFamilyMetaData(&tables);
+  return static_cast<int>(std::ranges::count(tables.levels.at(0).files, false,
+                                             &rocksdb::SstFileMetaData::being_compacted));
+}
+
 // A manual compaction would wait for them forever, on the disk's only thread for such work.
 Error TablesStuck(const RocksDatabase& database) {
   return {Errc::kBusy, database.path() + ": cannot compact until the database has been reopened; " +
@@ -231,7 +238,7 @@ Status RocksDatabase::Ingest(const RowTable& table, const std::string& staging) 
 
 int RocksDatabase::Level0TriggerFor(bool checkpoint) {
   constexpr std::uint64_t kFlushesOfASplit = 2;  // between its checkpoint and its filter
-  constexpr std::uint64_t kMaxLargeTables = 8;  // a few more would make all compactions urgent
+  constexpr std::uint64_t kMaxLargeTables = 8;   // a few more would make all compactions urgent
   // A smaller database is compacted in a moment.
   const bool may_wait = bytes() > RocksSizing::kLevel1Bytes &&
                         shared_->counts().most_large_level0_tables() < kMaxLargeTables;
@@ -243,7 +250,10 @@ int RocksDatabase::Level0TriggerFor(bool checkpoint) {
     return RocksSizing::kCopiedLevel0Tables;
   // Flushes of a few rows follow moves too, such as when the idle database closes.
   const bool early = checkpoint || unflushed_bytes() < std::min(bytes() / 64, kFewRowsBytes);
-  return early ? RocksSizing::kDeferredLevel0Tables : RocksSizing::kLevel0Tables;
+  if (early) return RocksSizing::kDeferredLevel0Tables;
+  // A flush without rows is asked for by work that waits for the compaction.
+  if (unflushed_bytes() == 0) return RocksSizing::kLevel0Tables;
+  return shared_->compaction_stagger().TriggerForFlush(CountWaitingLevel0Tables(*db_) + 1);
 }
 
 // RocksDB retries a refused flush. In version 11 that retry waits for all other flush requests, so

@@ -19,6 +19,7 @@
 
 #include "decree/result.h"
 #include "kv/base/log_sink.h"
+#include "kv/engine/rocksdb/compaction_stagger.h"
 #include "kv/engine/rocksdb/nonblocking_files.h"
 #include "kv/engine/rocksdb/rocks_counts.h"
 #include "kv/engine/rocksdb/rocks_scheduling.h"
@@ -96,6 +97,7 @@ class RocksShared {
   IoPriority CompactionPriority() const;
   IoScheduler& scheduler() const { return *options_.scheduler; }
   RocksCounts& counts() const { return *counts_; }
+  CompactionStagger& compaction_stagger() { return compaction_stagger_; }
   // Of the rows. Returns when they are durable.
   rocksdb::Status Flush(rocksdb::DB& db) const;
   // The status of something that had to become durable, or to be ready for it.
@@ -125,6 +127,7 @@ class RocksShared {
   const std::shared_ptr<rocksdb::Env> row_env_;
   const std::shared_ptr<rocksdb::Env> read_only_env_;
   const std::shared_ptr<rocksdb::Env> env_;
+  CompactionStagger compaction_stagger_;
   std::atomic<bool> blob_files_{false};
   std::atomic<std::uint64_t> growing_{0};
   std::atomic<std::uint64_t> frozen_{0};

@@ -3,11 +3,19 @@
 #include <algorithm>
 #include <bit>
 #include <utility>
+#include <vector>
 
 #include "kv/base/check.h"
 #include "kv/base/process_exit.h"
 
 namespace decree::node {
+namespace {
+
+// One early flush may start each time the fills have grown by this much in all. So flushes come at
+// most 4/3 times as often as they must on average, and none starts below a quarter of its size.
+constexpr double kFillPerFlush = 0.75;
+
+}  // namespace
 
 void FlushScheduler::Add(ReplicaKey key, Callbacks callbacks) {
   Remove(key);
@@ -25,16 +33,37 @@ void FlushScheduler::Remove(ReplicaKey key) {
 
 // Flushes start at two thirds of the limit. The rest is for the writes that arrive meanwhile.
 void FlushScheduler::Update(ReplicaKey key, Usage usage) {
-  DECREE_CHECK(usage.flushable_bytes <= usage.bytes);
+  DECREE_CHECK(usage.flushable_bytes <= usage.bytes && usage.fill >= 0);
   Entry& entry = entries_.at(key);
   const bool shrank = usage.bytes < entry.usage.bytes;
+  filled_ += std::max(0.0, usage.fill - entry.usage.fill);
   SetUsage(entry, usage);
+  if (filled_ >= kFillPerFlush) Stagger();
   const auto flushable = [](const auto& each) { return each.second.usage.flushable_bytes; };
   while (total_.flushable_bytes > Limit() / 3 * 2) {
     StartFlush(std::ranges::max_element(entries_, {}, flushable)->second);
   }
   if (total_.bytes <= Limit()) return ResumeWaiting();
   if (shrank && entry.waiting) entry.callbacks.resume();
+}
+
+// Hashing fills all replicas equally fast, so they would flush together and take most of the node's
+// CPU time for seconds. Suppose that they flush in turns, the fullest first. If one would pass its
+// flush size before its turn, the first starts now. Replicas that are already apart, or few of
+// which are written, are left alone, so only the flushes after a common start are smaller.
+void FlushScheduler::Stagger() {
+  filled_ = 0;
+  std::vector<Entry*> queue;
+  for (auto& [key, entry] : entries_) {
+    if (entry.usage.fill > 0) queue.push_back(&entry);
+  }
+  std::ranges::stable_sort(queue, std::greater(), [](const Entry* one) { return one->usage.fill; });
+  const double growth_per_turn = kFillPerFlush / static_cast<double>(entries_.size());
+  for (std::size_t turn = 1; turn < queue.size(); ++turn) {
+    if (queue[turn]->usage.fill + (static_cast<double>(turn) * growth_per_turn) > 1) {
+      return StartFlush(*queue.front());
+    }
+  }
 }
 
 bool FlushScheduler::AdmitProposal(ReplicaKey key, std::uint64_t bytes) {

@@ -1,5 +1,6 @@
 // Keeps the unflushed writes of one worker's replicas within MemoryBudget::unflushed_bytes. It
-// flushes the largest replicas first, and holds back new writes if the flushes fall behind.
+// flushes the largest replicas first, and holds back new writes if the flushes fall behind. It also
+// staggers the flushes of replicas that would reach their flush size together.
 #pragma once
 
 #include <cstddef>
@@ -25,6 +26,7 @@ class FlushScheduler {
   struct Usage {
     std::uint64_t bytes = 0;
     std::uint64_t flushable_bytes = 0;  // the part that a flush would free if it started now
+    double fill = 0;  // 1 when the replica will flush by itself, and 0 while it is flushing
   };
 
   explicit FlushScheduler(const MemoryBudget& budget) : budget_(budget) {}
@@ -54,6 +56,7 @@ class FlushScheduler {
 
   std::uint64_t Limit() const;
   bool AdmitOverLimit(Entry& entry, std::uint64_t bytes);
+  void Stagger();
   void SetUsage(Entry& entry, Usage usage);
   void StartFlush(Entry& entry);
   void ResumeWaiting();
@@ -62,6 +65,7 @@ class FlushScheduler {
   std::map<ReplicaKey, Entry> entries_;
   std::vector<ReplicaKey> waiting_;
   Usage total_;
+  double filled_ = 0;  // by how much the fills have grown in all since the last Stagger
 };
 
 }  // namespace decree::node

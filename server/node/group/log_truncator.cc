@@ -72,8 +72,15 @@ void LogTruncator::ReportUsage(std::uint64_t row_bytes) {
   const bool dirty = flushed_ < machine_.facts().applied;
   const std::uint64_t applied = dirty ? row_bytes + unflushed_bytes_ : 0;
   const std::uint64_t waiting = applier_.unapplied_bytes() + archive_.unwritten_bytes();
-  context_.env().flush_scheduler().Update(context_.key(),
-                                          {applied + waiting, flushing_ ? 0 : applied});
+  const double fill = static_cast<double>(std::max<std::uint64_t>(row_bytes, unflushed_bytes_)) /
+                      static_cast<double>(FlushBytes());
+  context_.env().flush_scheduler().Update(
+      context_.key(), {applied + waiting, flushing_ ? 0 : applied, dirty && !flushing_ ? fill : 0});
+}
+
+std::uint64_t LogTruncator::FlushBytes() const {
+  return context_.env().flush_scheduler().FlushBytes(context_.config().flush_bytes,
+                                                     machine_.facts().data_bytes);
 }
 
 void LogTruncator::OnApplied(const std::vector<consensus::ChosenDecree>& run) {
@@ -106,8 +113,7 @@ void LogTruncator::StoreWatermark(Slot slot) {
 
 // The log below the durable rows does not count, because a flush cannot shorten it.
 void LogTruncator::MaybeFlush() {
-  const std::uint64_t limit = context_.env().flush_scheduler().FlushBytes(
-      context_.config().flush_bytes, machine_.facts().data_bytes);
+  const std::uint64_t limit = FlushBytes();
   const std::uint64_t row_bytes = engine_.UnflushedBytes();
   if (row_bytes > limit || unflushed_bytes_ > limit) Flush();
   ReportUsage(row_bytes);

@@ -61,6 +61,7 @@ class LogTruncator {
 
  private:
   void ReportUsage(std::uint64_t row_bytes);
+  std::uint64_t FlushBytes() const;
   void OnFlushed(Slot applied);
   void ReleaseFlushed();
   bool KeepsLogForRepair() const;

@@ -2,7 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <array>
 #include <cstdlib>
+#include <utility>
 
 #include "kv/base/process_exit.h"
 #include "tests/node/host_cluster.h"
@@ -53,6 +55,57 @@ TEST(FlushSizeTest, WithoutABudgetOnlyFewReplicasGetLargeFlushes) {
   for (std::uint32_t shard = 0; shard < 64; ++shard)
     scheduler.Add(KeyOfShard(shard), {[] {}, [] {}});
   EXPECT_EQ(scheduler.FlushBytes(4, 1'000'000), 4u);
+}
+
+// Writes go round the first `written` of 32 replicas, which flush by themselves at kSize.
+class EvenWrites {
+ public:
+  static constexpr std::uint64_t kSize = 1000;
+  struct Flush {
+    std::uint64_t at;  // the bytes written to all replicas before it
+    std::uint64_t bytes;
+  };
+
+  explicit EvenWrites(std::uint32_t written, int cycles) {
+    for (std::uint32_t shard = 0; shard < held_.size(); ++shard) {
+      scheduler_.Add(KeyOfShard(shard), {[this, shard] { Record(shard); }, [] {}});
+    }
+    for (; total_ < cycles * kSize * written; ++total_) {
+      const auto shard = static_cast<std::uint32_t>(total_ % written);
+      if (++held_[shard] == kSize) Record(shard);
+      const std::uint64_t held = held_[shard];
+      scheduler_.Update(KeyOfShard(shard), {held, held, static_cast<double>(held) / kSize});
+    }
+  }
+
+  const std::vector<Flush>& flushes() const { return flushes_; }
+
+ private:
+  void Record(std::uint32_t shard) { flushes_.push_back({total_, std::exchange(held_[shard], 0)}); }
+
+  const MemoryBudget unlimited_;
+  FlushScheduler scheduler_{unlimited_};
+  std::array<std::uint64_t, 32> held_{};
+  std::uint64_t total_ = 0;
+  std::vector<Flush> flushes_;
+};
+
+TEST(FlushStaggerTest, ReplicasThatFillEquallyFastFlushInTurns) {
+  const EvenWrites writes(32, 6);
+  const auto& flushes = writes.flushes();
+  ASSERT_GT(flushes.size(), 5u * 32);
+  for (std::size_t i = 8; i < flushes.size(); ++i) {
+    EXPECT_GE(flushes[i].at - flushes[i - 8].at, 5 * EvenWrites::kSize) << "flush " << i;
+  }
+  for (std::size_t i = 0; i < flushes.size(); ++i) {
+    EXPECT_GE(flushes[i].bytes, i < 32 ? 250u : 950u) << "flush " << i;
+  }
+}
+
+TEST(FlushStaggerTest, ASingleWrittenReplicaKeepsItsFlushSize) {
+  const EvenWrites writes(1, 6);
+  ASSERT_EQ(writes.flushes().size(), 6u);
+  for (const auto& flush : writes.flushes()) EXPECT_EQ(flush.bytes, EvenWrites::kSize);
 }
 
 TEST_F(FlushSchedulerTest, ProposalsWaitAboveTheLimitUntilMemoryIsFree) {
