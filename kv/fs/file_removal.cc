@@ -15,11 +15,12 @@ GradualRemoval::GradualRemoval(const std::string& path)
     : fd_(IsPaced() ? ::open(path.c_str(), O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC) : -1) {}
 
 GradualRemoval::~GradualRemoval() {
-  constexpr off_t kPieceBytes = off_t{512} << 10;
+  constexpr std::size_t kPieceBytes = std::size_t{512} << 10;
   if (fd_ < 0) return;
+  const auto piece = static_cast<off_t>(PacedPieceBytes(kPieceBytes));
   // Checkpoints and moves between disks share tables through hard links.
   if (struct stat info{}; ::fstat(fd_, &info) == 0 && info.st_nlink == 0) {
-    for (off_t size = info.st_size - kPieceBytes; size > 0; size -= kPieceBytes) {
+    for (off_t size = info.st_size - piece; size > 0; size -= piece) {
       if (::ftruncate(fd_, size) != 0) break;
       YieldToRequests();
     }

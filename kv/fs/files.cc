@@ -41,11 +41,15 @@ Status ReplaceFile(Files& files, const std::string& path, std::string_view bytes
 }
 
 Status WriteInPieces(File& file, std::uint64_t offset, std::string_view bytes, bool* sync_failed) {
-  while (!bytes.empty()) {
+  // The writes stay small in any case, because the kernel needs longer to allocate large folios.
+  const std::size_t max_dirty = PacedPieceBytes(kWritePieceBytes);
+  for (std::uint64_t clean = offset; !bytes.empty();) {
     const std::string_view piece = bytes.substr(0, kWritePieceBytes);
     if (Status written = file.WriteAt(offset, piece); !written) return written;
     offset += piece.size();
     bytes.remove_prefix(piece.size());
+    if (offset - clean < max_dirty && !bytes.empty()) continue;
+    clean = offset;
     if (Status written = file.WriteOutAwaited(offset); !written) {
       if (sync_failed != nullptr) *sync_failed = true;
       return written;

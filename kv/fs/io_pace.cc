@@ -49,6 +49,8 @@ void IoPace::AddSample(Instant now, bool delayed) {
   window_ = {.began = now};
 }
 
+bool IoPace::IsSaturated() const { return worker_load_ >= kSaturatedLoad; }
+
 double IoPace::ShareOf(IoPriority priority, Instant now) const {
   if (priority == IoPriority::kUrgent || IsIdle(now)) return kMaxShare;
   return priority == IoPriority::kHigh ? std::max(share_, kMinHighShare) : share_;
@@ -62,7 +64,7 @@ Instant IoPace::EndSlice(Instant began, Instant now, IoPriority priority, double
   if (computed) weight *= kComputingWeight;
   // Saturated workers lose this CPU time sooner or later, and are slower until the work has ended.
   // It must not wait behind the flushes that they cause.
-  if (computed && worker_load_ >= kSaturatedLoad) priority = IoPriority::kHigh;
+  if (computed && IsSaturated()) priority = IoPriority::kHigh;
   const auto cost = std::chrono::duration_cast<Duration>(weight * charged / ShareOf(priority, now));
   Instant& free_at = free_at_.at(static_cast<std::size_t>(priority));
   free_at = std::max(free_at, now - charged) + cost;

@@ -34,6 +34,7 @@ class IoPace {
                    bool computed = false);
 
   bool IsIdle(Instant now) const { return !clients_ || !clients_->IsActive(now); }
+  bool IsSaturated() const;  // the workers, so that CPU time limits the requests
   double ShareOf(IoPriority priority, Instant now) const;
 
  private:

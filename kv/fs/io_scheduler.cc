@@ -55,6 +55,11 @@ void IoScheduler::OnWorkerDelay(Duration delay) {
   pace_.OnWorkerDelay(SteadyNow(), delay);
 }
 
+bool IoScheduler::IsSaturated() const {
+  const std::lock_guard lock(mutex_);
+  return pace_.IsSaturated();
+}
+
 void IoScheduler::Count(DiskCounts& counts) const {
   const std::lock_guard lock(mutex_);
   counts.background_share = pace_.ShareOf(IoPriority::kNormal, SteadyNow());
@@ -98,6 +103,11 @@ void SetPacedWeight(double weight) {
 
 void UseIdleCpu() {
   if (paced_scope != nullptr) paced_scope->blocks_ = TimesBlocked();
+}
+
+std::size_t PacedPieceBytes(std::size_t usual) {
+  constexpr std::size_t kSaturatedFactor = 4;
+  return IsPaced() && paced_scope->scheduler_.IsSaturated() ? kSaturatedFactor * usual : usual;
 }
 
 bool IsPaced() { return paced_scope != nullptr; }

@@ -3,6 +3,7 @@
 // short slices with pauses in between. IoPace decides on the pauses.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -22,6 +23,7 @@ class IoScheduler {
   void OnWorkerLoad(double load);
   void OnSync(Duration took);
   void OnWorkerDelay(Duration delay);
+  bool IsSaturated() const;
   void Count(DiskCounts& counts) const;
 
  private:
@@ -47,6 +49,7 @@ class PacedScope {
   friend void YieldToRequests();
   friend void SetPacedWeight(double weight);
   friend void UseIdleCpu();
+  friend std::size_t PacedPieceBytes(std::size_t usual);
   void EndSlice(Instant now);
 
   IoScheduler& scheduler_;
@@ -65,6 +68,9 @@ void SetPacedWeight(double weight);
 // For long work that mostly computes, and whose end is awaited: this thread's PacedScope, if it has
 // one, may exceed the share while it only computes.
 void UseIdleCpu();
+// How much of a file to write or free in one step. Small steps keep log syncs fast, but each costs
+// CPU time. In a PacedScope beside saturated workers, that matters more, and steps are larger.
+std::size_t PacedPieceBytes(std::size_t usual);
 bool IsPaced();  // this thread is in a PacedScope
 
 }  // namespace decree::store

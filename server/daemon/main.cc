@@ -78,11 +78,16 @@ void TuneAllocator([[maybe_unused]] std::uint64_t memory_bytes) {
   mi_option_set_default(mi_option_large_os_pages, large_pages ? 1 : 0);
   // Only the thread that freed memory returns it after the delay, so an idle read thread keeps it.
   constexpr std::uint64_t kMinMemoryForDelayedRelease = std::uint64_t{512} << 20;
-  if (memory_bytes >= kMinMemoryForDelayedRelease) return;
+  // The default is shorter than the pauses of background work, which would get new pages for each
+  // chunk of a move.
+  constexpr long kLongReleaseDelayMs = 2000;
+  const bool large = memory_bytes >= kMinMemoryForLargePages;
+  if (!large && memory_bytes >= kMinMemoryForDelayedRelease) return;
+  [[maybe_unused]] const long delay_ms = large ? kLongReleaseDelayMs : 0;
 #if MI_MALLOC_VERSION >= 212
-  mi_option_set_default(mi_option_purge_delay, 0);
+  mi_option_set_default(mi_option_purge_delay, delay_ms);
 #elif MI_MALLOC_VERSION >= 209
-  mi_option_set_default(mi_option_decommit_delay, 0);
+  mi_option_set_default(mi_option_decommit_delay, delay_ms);
 #endif
 #endif
 }

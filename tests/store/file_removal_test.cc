@@ -41,6 +41,13 @@ TEST_F(GradualRemovalTest, FreesTheFilesOfATreeInPieces) {
   EXPECT_EQ(*table->Size(), kLastPieceBytes);
 }
 
+TEST_F(GradualRemovalTest, FreesLargerPiecesBesideSaturatedWorkers) {
+  scheduler->OnWorkerLoad(1);
+  ASSERT_TRUE(table->Resize(16 * kLastPieceBytes));
+  ASSERT_TRUE(files->RemoveTree(directory.path()));
+  EXPECT_EQ(*table->Size(), 4 * kLastPieceBytes);
+}
+
 TEST_F(GradualRemovalTest, FreesATableThatRocksDbDeletesInPieces) {
   const auto env = NewScheduledEnv(rocksdb::FileSystem::Default(), nullptr);
   ASSERT_TRUE(env->DeleteFile(path).ok());

@@ -76,5 +76,18 @@ TEST(WriteInPiecesTest, AwaitsEachPieceAndStopsAtAFailure) {
   EXPECT_EQ(failing.content.size(), kWritePieceBytes);
 }
 
+TEST(WriteInPiecesTest, PiecesAreLargerOnlyBesideSaturatedWorkers) {
+  const std::string bytes(8 * kWritePieceBytes, 'x');
+  IoScheduler scheduler;
+  const PacedScope paced(scheduler, [] { return IoPriority::kNormal; });
+  for (const auto& [load, pieces] : {std::pair(0.5, 8U), std::pair(0.9, 2U)}) {
+    scheduler.OnWorkerLoad(load);
+    PieceRecorder file;
+    ASSERT_TRUE(WriteInPieces(file, 0, bytes));
+    EXPECT_EQ(file.content, bytes);
+    EXPECT_EQ(file.awaited.size(), pieces);
+  }
+}
+
 }  // namespace
 }  // namespace decree::store

@@ -87,8 +87,10 @@ class FileDisk : public Disk {
   void RunPaced(IoPriority priority, Task job) override {
     const auto& pool = priority == IoPriority::kNormal ? parts_.pools.paced : parts_.pools.repairs;
     // Most such jobs copy snapshots. Workers spend half as long again on sending and receiving the
-    // bytes, and cannot pause. Repairs are not slowed for that.
-    const double weight = priority == IoPriority::kNormal ? 1.5 : 1;
+    // bytes, and cannot pause. Beside saturated workers the jobs take larger and cheaper steps, so
+    // the workers' part is as large as theirs. Repairs are not slowed for that.
+    const double copy_weight = parts_.scheduler->IsSaturated() ? 2 : 1.5;
+    const double weight = priority == IoPriority::kNormal ? copy_weight : 1;
     pool->Submit(nullptr, [weight, job = std::move(job)] {
       SetPacedWeight(weight);
       job();
