@@ -186,7 +186,7 @@ class DirectoryStore final : public ObjectStore {
     return file ? WriteAndSync(**file, bytes) : file.error();
   }
 
-  // A FIFO or a broken link is listed too, so that reading it fails and nobody overlooks it.
+  // A FIFO or a broken link is listed too, so that reading it fails and is noticed.
   Status Describe(const std::string& name, std::vector<ObjectInfo>& objects) const {
     const std::string path = PathOf(name);
     struct stat info{};

@@ -70,12 +70,12 @@ void BackupHost::Update(const std::function<void(node::BackupState&)>& change) {
   WithCore([this](node::NodeCore& core) { core.SetBackupState(state_); });
 }
 
-Status BackupHost::ReportIfSlow(const std::string& location, std::chrono::milliseconds patience,
+Status BackupHost::ReportIfSlow(const std::string& location, std::chrono::milliseconds slow_after,
                                 const std::function<Status()>& attempt) {
   const std::string slow = "the attempt that began at " + FormatRfc3339(bulk::WallMsNow()) +
                            " has not finished: " + location +
                            " is slow or does not respond, or there is much to copy";
-  const bulk::PeriodicJob watchdog(patience, [&] {
+  const bulk::PeriodicJob watchdog(slow_after, [&] {
     Update([&slow](node::BackupState& state) {
       if (state.error.empty()) state.error = slow;
     });

@@ -31,9 +31,9 @@ class BackupHost {
 
   // Changes the state that the node reports.
   void Update(const std::function<void(node::BackupState&)>& change);
-  // Runs `attempt`. If that takes longer than `patience`, the reported error says so meanwhile: a
+  // Runs `attempt`. If that takes longer than `slow_after`, the reported error says so meanwhile: a
   // store that hangs gives its own error only after minutes.
-  Status ReportIfSlow(const std::string& location, std::chrono::milliseconds patience,
+  Status ReportIfSlow(const std::string& location, std::chrono::milliseconds slow_after,
                       const std::function<Status()>& attempt);
   // Makes a backup, and reports its time and its bytes.
   Result<bulk::LocationBackupReport> BackUp(const bulk::Repository& repository, bool take_over);

@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kFirstBackupRetry = std::chrono::seconds(1);
 constexpr std::chrono::milliseconds kMaxBackupRetry = std::chrono::minutes(5);
-constexpr std::chrono::milliseconds kMinBackupPatience = std::chrono::seconds(5);
+constexpr std::chrono::milliseconds kMinSlowBackup = std::chrono::seconds(5);
 constexpr std::chrono::milliseconds kPruneInterval = std::chrono::days(1);
 // A prune reads every index, so one that has found a problem is not repeated after each backup.
 constexpr std::chrono::milliseconds kMaxPruneRetry = std::chrono::hours(1);
@@ -28,8 +28,8 @@ std::chrono::milliseconds BackupSchedule::Step() {
   std::optional<bulk::Repository> repository;
   std::chrono::milliseconds wait{0};
   // The alarm comes two intervals after a backup was due, and should have a cause by then.
-  const std::chrono::milliseconds patience = std::max(2 * settings_.every, kMinBackupPatience);
-  const Status done = host_.ReportIfSlow(location_.name(), patience, [&]() -> Status {
+  const std::chrono::milliseconds slow_after = std::max(2 * settings_.every, kMinSlowBackup);
+  const Status done = host_.ReportIfSlow(location_.name(), slow_after, [&]() -> Status {
     auto opened = bulk::Repository::Open(location_, objects::Access::kCreate);
     if (!opened) return opened.error();
     const auto next = BackUpIfDue(repository.emplace(*std::move(opened)));

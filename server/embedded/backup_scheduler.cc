@@ -23,7 +23,7 @@ constexpr std::chrono::milliseconds kRestoreCheckInterval{500};
 constexpr std::chrono::milliseconds kMaxRestoreRetry = std::chrono::seconds(15);
 // Fetching a damaged backup again costs much, and helps only after somebody has repaired it.
 constexpr std::chrono::milliseconds kDamagedRestoreRetry = std::chrono::minutes(1);
-constexpr std::chrono::milliseconds kRestorePatience = std::chrono::seconds(10);
+constexpr std::chrono::milliseconds kSlowRestore = std::chrono::seconds(10);
 // Enough to release the cut, so that other nodes need not keep their checkpoints for a minute.
 constexpr std::chrono::milliseconds kMaxSchedulerStopWait{500};
 
@@ -99,7 +99,7 @@ void BackupScheduler::Loop::RunRestore() {
   while (host_.AwaitsRestore() && Sleep(pause)) {
     const PausableScope pausable(PausableScope::Work::kMaintenance);
     const Status attempt =
-        host_.ReportIfSlow(location_name_, kRestorePatience, [this] { return restore_.Step(); });
+        host_.ReportIfSlow(location_name_, kSlowRestore, [this] { return restore_.Step(); });
     if (Interrupted()) return;
     OnRestoreAttempt(attempt);
     pause = attempt ? kRestoreCheckInterval

@@ -71,7 +71,7 @@ Status StartupRestore::Step() {
   } else if (std::ranges::none_of(listing->backups, is_own)) {
     if (!host_.LeadsPlacement()) {
       fetched_.reset();
-      // Without a quorum nobody restores, and that is an error.
+      // Without a quorum no node restores, and that is an error.
       return bulk::CheckRestoreTarget(StartupRequest(), host_.NewClient());
     }
     if (Status restored = RestoreAndTakeOver(*repository); !restored) return restored;
