@@ -66,16 +66,18 @@ Status PrefixRestoreRun::WriteShard(std::uint32_t shard) {
   std::uint64_t read = 0;
   std::uint64_t expired = 0;
   RecordTotals lasting;
-  Status visited = backup_.ForEachFrom(shard, request_.prefix, [&](const BackupRecord& record) {
-    if (!record.key.starts_with(request_.prefix) || failed_ || importer.failed() > 0) return false;
-    if (record.expires_at_ms == 0) lasting.Add(record.key, record.value);
-    if (record.expires_at_ms != 0 && record.expires_at_ms <= time_.NowMs()) {
-      ++expired;
-    } else {
-      importer.Put(++read, ToRecord(record), time_);
-    }
-    return true;
-  });
+  const Status visited =
+      backup_.ForEachFrom(shard, request_.prefix, [&](const BackupRecord& record) {
+        if (!record.key.starts_with(request_.prefix) || failed_ || importer.failed() > 0)
+          return false;
+        if (record.expires_at_ms == 0) lasting.Add(record.key, record.value);
+        if (record.expires_at_ms != 0 && record.expires_at_ms <= time_.NowMs()) {
+          ++expired;
+        } else {
+          importer.Put(++read, ToRecord(record), time_);
+        }
+        return true;
+      });
   importer.Drain();
   const std::lock_guard lock(mutex_);
   report_.records += importer.written();

@@ -189,7 +189,7 @@ struct NodeReport {
   NodeVitals vitals = {};                  // travels in Level5Report
   HealthReport health = {};                // travels in Level6Report
   NodeProfile profile = {};                // likewise
-  std::vector<NodeWarning> warnings = {};  // travel in Level7Report
+  std::vector<NodeWarning> warnings = {};  // NOLINT(*-redundant-member-init): in Level7Report
   BackupReport backup = {};                // likewise
   DECREE_FIELDS(node, disks, replicas, map_version, move_share, admin_http, tokens, guarded)
 };

@@ -58,7 +58,7 @@ class LocationModel {
       follows_any |= earlier;
       follows_own |= other_name != name && other.id.cluster == id.cluster;
       Expect(!earlier || name < other_name || !clock_is_sound_,
-             name + " sorts behind the earlier " + other_name);
+             std::string(name).append(" sorts behind the earlier ").append(other_name));
     }
     Expect(took_over || follows_own || !follows_any || !clock_is_sound_,
            name + " buries another cluster's backups");
@@ -79,7 +79,8 @@ class LocationModel {
     if (object.starts_with(kIndexFolder)) CheckExpired(object, prune);
     for (const auto& [name, backup] : backups_) {
       if (!backup.packs.contains(object) || !Exists(name)) continue;
-      Expect(backup.stored > prune.began, object + " was deleted, but " + name + " names it");
+      Expect(backup.stored > prune.began,
+             std::string(object).append(" was deleted, but is named by ").append(name));
       CheckReadable(name, backup);
     }
     // A backup that is gone has left a substitute, also if several prunes ran at once.

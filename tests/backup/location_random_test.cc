@@ -206,7 +206,7 @@ class LocationRun {
 
   // Once the faults have ended, a backup succeeds, and a prune removes all garbage.
   void Recover() {
-    Process process(bucket_, cipher_, random_.Next());
+    const Process process(bucket_, cipher_, random_.Next());
     bucket_.now_ms = std::max(bucket_.now_ms, latest_ms_) + 4 * kDayMs;
     for (const auto& [name, object] : bucket_.objects) {
       bucket_.now_ms = std::max(bucket_.now_ms, object.stored_ms);
@@ -240,7 +240,7 @@ class LocationRun {
 };
 
 TEST(LocationRandomTest, NoInterleavingDamagesAKeptBackup) {
-  const char* const chosen = std::getenv("DECREE_SEED");
+  const char* const chosen = std::getenv("DECREE_SEED");  // NOLINT(concurrency-mt-unsafe)
   const std::uint64_t first = chosen != nullptr ? std::strtoull(chosen, nullptr, 10) : 1;
   const std::uint64_t seeds = chosen != nullptr ? 1 : decree::test::Scaled(150);
   std::uint64_t commits = 0;

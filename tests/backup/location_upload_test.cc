@@ -45,6 +45,7 @@ TEST_F(UploadTest, SmallFilesOfManyThreadsSharePacks) {
   std::vector<IndexShard> shards(kShards);
   {
     std::vector<std::jthread> threads;
+    threads.reserve(kShards);
     for (std::uint32_t i = 0; i < kShards; ++i) {
       threads.emplace_back(
           [&, i] { shards[i] = upload->CopyShard({i}, SourceOf(files[i])).value(); });

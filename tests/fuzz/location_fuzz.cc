@@ -77,7 +77,7 @@ std::vector<std::string> LocationSeeds() {
           Number(kEncryptedBody, 1) + Encode(SeedIndex(16))};
 }
 
-const Registration kLocation{
+const Registration location_target{
     {"location", [](std::string_view input) { ReadLocationInput(input); }, LocationSeeds,
      [](std::string_view seed) { DECREE_CHECK(ReadLocationInput(seed)); }}};
 

@@ -52,7 +52,7 @@ Interval Between(const Timeline& timeline, double from_s, double to_s) {
   auto next = std::ranges::lower_bound(timeline, from_s, {}, &Interval::from_s);
   DECREE_CHECK(next != timeline.end() && next->from_s == from_s);
   Interval joined = *next;
-  while (++next != timeline.end() && next->from_s < to_s) joined.Append(*next);
+  for (++next; next != timeline.end() && next->from_s < to_s; ++next) joined.Append(*next);
   DECREE_CHECK(joined.to_s == to_s);
   return joined;
 }

@@ -29,6 +29,7 @@ std::vector<double> BatchQuotients(std::span<const Quotient> samples, std::size_
     sum.divisor += samples[i].divisor;
   }
   std::vector<double> quotients;
+  quotients.reserve(sums.size());
   for (const Quotient& sum : sums) quotients.push_back(sum.dividend / sum.divisor);
   return quotients;
 }

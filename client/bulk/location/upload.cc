@@ -181,11 +181,11 @@ Result<BackupIndex> Upload::Commit(const CutTimes& cut, std::vector<IndexShard> 
   const std::uint64_t order_ms = DECREE_BUG(BACKUPS_SORT_BY_CLOCK)
                                      ? cut.ended_ms
                                      : std::max(cut.ended_ms, newest_order_ms_ + 1);
-  const BackupIndex index{{order_ms, cut.ended_ms, options_.cluster, id_},
-                          cut.begun_ms,
-                          cut.one_instant,
-                          std::move(shards),
-                          started_ms_};
+  BackupIndex index{{order_ms, cut.ended_ms, options_.cluster, id_},
+                    cut.begun_ms,
+                    cut.one_instant,
+                    std::move(shards),
+                    started_ms_};
   const std::string object = EncodeIndex(index, repository_.options().cipher);
   if (object.size() > kMaxIndexBytes) {
     return Error(Errc::kTooLarge, "the backup's index has " + std::to_string(object.size()) +

@@ -47,16 +47,18 @@ struct ScheduledBackupInfo {
 
 // The counts, the nodes and the shards are read one after the other.
 struct ClusterStatus {
-  std::uint32_t leader = 0;                        // the node that leads the placement manager
-  std::uint32_t nodes_up = 0;                      // nodes that respond
-  std::uint32_t shards_healthy = 0;                // with a leader and all their voters
-  std::uint32_t shards_under_replicated = 0;       // with too few live voters
-  std::uint32_t shards_leaderless = 0;             // these cannot serve
-  std::uint32_t moves_active = 0;                  // moves and splits that have not ended
-  std::vector<NodeInfo> nodes;                     // by id
-  std::vector<ShardInfo> shards;                   // by id
-  std::optional<ScheduledBackupInfo> backup = {};  // unset: the leader has no `backup_to`
-  std::vector<std::uint32_t> nodes_awaiting_restore = {};  // `restore_if_new` keeps them closed
+  std::uint32_t leader = 0;                   // the node that leads the placement manager
+  std::uint32_t nodes_up = 0;                 // nodes that respond
+  std::uint32_t shards_healthy = 0;           // with a leader and all their voters
+  std::uint32_t shards_under_replicated = 0;  // with too few live voters
+  std::uint32_t shards_leaderless = 0;        // these cannot serve
+  std::uint32_t moves_active = 0;             // moves and splits that have not ended
+  std::vector<NodeInfo> nodes;                // by id
+  std::vector<ShardInfo> shards;              // by id
+  // Unset: the leader has no `backup_to`.
+  std::optional<ScheduledBackupInfo> backup{};  // NOLINT(*-redundant-member-init): may be left out
+  // `restore_if_new` keeps them closed.
+  std::vector<std::uint32_t> nodes_awaiting_restore{};  // NOLINT(*-redundant-member-init): likewise
 };
 
 }  // namespace decree

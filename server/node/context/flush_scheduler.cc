@@ -53,15 +53,15 @@ void FlushScheduler::Update(ReplicaKey key, Usage usage) {
 // which are written, are left alone, so only the flushes after a common start are smaller.
 void FlushScheduler::Stagger() {
   filled_ = 0;
-  std::vector<Entry*> queue;
-  for (auto& [key, entry] : entries_) {
-    if (entry.usage.fill > 0) queue.push_back(&entry);
+  std::vector<std::pair<double, ReplicaKey>> queue;  // the key makes the order of ties definite
+  for (const auto& [key, entry] : entries_) {
+    if (entry.usage.fill > 0) queue.emplace_back(entry.usage.fill, key);
   }
-  std::ranges::stable_sort(queue, std::greater(), [](const Entry* one) { return one->usage.fill; });
+  std::ranges::sort(queue, std::greater());
   const double growth_per_turn = kFillPerFlush / static_cast<double>(entries_.size());
   for (std::size_t turn = 1; turn < queue.size(); ++turn) {
-    if (queue[turn]->usage.fill + (static_cast<double>(turn) * growth_per_turn) > 1) {
-      return StartFlush(*queue.front());
+    if (queue[turn].first + (static_cast<double>(turn) * growth_per_turn) > 1) {
+      return StartFlush(entries_.at(queue.front().second));
     }
   }
 }
