@@ -116,12 +116,16 @@ void Overwrite(benchmark::State& state, const char* changes, double flush_factor
   state.counters["space_per_byte"] = peak_bytes / static_cast<double>(count * kTunedValueBytes);
 }
 
+// Newer versions of Google Benchmark have moved this class to another namespace.
+using Cases =
+    decltype(benchmark::RegisterBenchmark("", static_cast<void (*)(benchmark::State&)>(nullptr)));
+
 // One of 64 shards holds this many of 5 million keys.
-void SmallShard(benchmark::internal::Benchmark* cases) {
+void SmallShard(Cases cases) {
   cases->Arg(78'125)->MeasureProcessCPUTime()->Unit(benchmark::kMillisecond);
 }
 // And about as many bytes as with 50 million values of 100 bytes.
-void BothShards(benchmark::internal::Benchmark* cases) { cases->Apply(SmallShard)->Arg(400'000); }
+void BothShards(Cases cases) { cases->Apply(SmallShard)->Arg(400'000); }
 
 BENCHMARK_CAPTURE(Overwrite, current, "", 1)->Apply(BothShards);
 BENCHMARK_CAPTURE(Overwrite, level1_128MiB,
