@@ -88,6 +88,11 @@ def test_the_control_of_a_join_adds_no_node(cluster):
            report["headline"])
 
 
+def test_grow_zero_is_a_control_without_cpu_limits_too(cluster):
+    report = _report(cluster, "--grow 0")
+    expect(report["moved"] == [] and report["nodes_joined_s"] == [], f"{report['moved']}")
+
+
 def test_options_that_cannot_apply_are_refused(cluster):
     node = cluster.first(1)
     for flags in ("--rate 5", "--share 0.5", "--split", "--observe 1s", "--drain", "--control",

@@ -14,11 +14,12 @@ void SetPairedDefaults(const CLI::App& command, RebalanceArgs& args) {
   unless_given("--shards", args.shards, join ? 32 : 16);
   unless_given("--keys", args.keys, join ? 200'000 : 500'000);
   unless_given("--value-bytes", args.value_bytes, 256);
-  unless_given("--moves", args.moves, join ? 0 : std::min(2u, args.shards));
+  // --grow 0 asks for a control, with or without CPU limits.
+  unless_given("--moves", args.moves, command.count("--grow") > 0 ? 0 : std::min(2u, args.shards));
   unless_given("--grow", args.grow, 0);
   unless_given("--warm-up", args.warm_up_s, 5);
   unless_given("--phase-seconds", args.phase_seconds, 1);
-  unless_given("--seconds", args.paired_s, 120);
+  unless_given("--seconds", args.paired_s, join ? 120 : 110);
   unless_given("--drain", args.drain, false);
   unless_given("--control", args.control, false);
   args.closed_loop = true;
@@ -40,7 +41,8 @@ void AddPairedOptions(CLI::App& command, RebalanceArgs& args) {
       ->excludes("--rate", "--share", "--split", "--observe");
   command
       .add_option("--seconds", args.paired_s,
-                  "How long --paired measures its ratio, in seconds; by default, 120.")
+                  "How long --paired measures its ratio, in seconds; by default 110, or 120 for a "
+                  "join.")
       ->check(CLI::Range(1, 3600))
       ->needs("--paired");
 }
