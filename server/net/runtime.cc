@@ -18,7 +18,7 @@ struct Runtime::Impl {
 Runtime::Runtime(RuntimeOptions options) : impl_(std::make_unique<Impl>()) {
   impl_->options = std::move(options);
   std::size_t count = impl_->options.workers;
-  // Where others share the cores, more threads cost more than they win (docs/benchmarks.md).
+  // Where others share the cores, more threads cost more than they win.
   if (count == 0) count = std::max<std::size_t>(1, UsableCpus() / 2);
   for (std::size_t i = 0; i < count; ++i) {
     impl_->workers.push_back(
