@@ -6,12 +6,23 @@ from typing import Any
 Report = dict[str, Any]
 
 
+def read(path: str) -> Report:
+    """Raises OSError or ValueError, whose message names the file."""
+    with open(path, encoding="utf-8") as file:
+        try:
+            report = json.load(file)
+        except (ValueError, RecursionError) as error:
+            raise ValueError(f"{path} is not valid JSON: {error}") from error
+    if not isinstance(report, dict) or "settings" not in report:
+        raise ValueError(f"{path} is not a report of `decree bench rebalance --json`")
+    return report
+
+
 def load(paths: Sequence[str]) -> list[Report]:
     """Raises ValueError rather than leave a run out, which would flatter the others."""
     reports: list[Report] = []
     for path in paths:
-        with open(path, encoding="utf-8") as file:
-            reports.append(json.load(file))
+        reports.append(read(path))
         if not reports[-1].get("capacity") and not reports[-1].get("paired"):
             raise ValueError(f"{path} has no throughput before and after a join")
         if reports[-1]["settings"] != reports[0]["settings"]:

@@ -1,4 +1,4 @@
-"""The chart and the table that picture.py --median makes of several runs."""
+"""The chart and the table that picture.py makes of several runs, and the reports it refuses."""
 import json
 import subprocess
 import sys
@@ -79,6 +79,47 @@ class MedianTest(unittest.TestCase):
     def test_a_report_is_not_overwritten_with_the_chart(self) -> None:
         self.assertEqual(self.draw(run_of(2), picture="0.json").returncode, 1)
         self.assertEqual(json.loads((self.folder / "0.json").read_text()), run_of(2))
+
+
+class BadReportTest(unittest.TestCase):
+    def setUp(self) -> None:
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.report, self.chart = self.folder / "run.json", self.folder / "chart.svg"
+
+    def expect_error(self, message: str) -> None:
+        """Both forms of the command print one line, and leave the chart as it was."""
+        before = self.chart.exists() and self.chart.read_bytes()
+        for arguments in (["run.json", "chart.svg"], ["--median", "chart.svg", "run.json"]):
+            done = subprocess.run([sys.executable, "-B", PICTURE, *arguments], cwd=self.folder,
+                                  capture_output=True, text=True, check=False)
+            self.assertEqual((done.returncode, done.stdout), (1, ""), arguments)
+            self.assertRegex(done.stderr, rf"\Aerror: .*{message}.*\n\Z")
+            self.assertEqual(self.chart.exists() and self.chart.read_bytes(), before, arguments)
+
+    def test_a_missing_report(self) -> None:
+        self.expect_error("No such file or directory: 'run.json'")
+
+    def test_a_report_that_is_not_json(self) -> None:
+        for content in (b"", b'{"settings": {', b"\xff\xfe", b"[" * 100_000):
+            with self.subTest(content=content[:20]):
+                self.report.write_bytes(content)
+                self.expect_error("run.json is not valid JSON")
+
+    def test_json_of_another_shape(self) -> None:
+        shapes: list[object] = [
+            [], None, {}, {"capacity": 1}, run_of(2) | {"phases": []}, run_of(2) | {"moved": 7},
+            run_of(2) | {"each_second": {"ops": [], "p50_ms": [], "p99_ms": []}},
+            run_of(2) | {"phases": [{"phase": "after", "seconds": 0, "ops": 0, "failed": 0}]},
+            paired_run_of(1) | {"machine": {}}]
+        for shape in shapes:
+            with self.subTest(shape=shape):
+                self.report.write_text(json.dumps(shape))
+                self.expect_error("run.json")
+
+    def test_an_earlier_chart_is_kept(self) -> None:
+        self.chart.write_text("<svg/>")
+        self.report.write_text(json.dumps(paired_run_of(1) | {"machine": {}}))
+        self.expect_error("run.json.*the field 'cpus' is missing")
 
 
 if __name__ == "__main__":

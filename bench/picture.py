@@ -4,7 +4,7 @@ Without a report, which `decree bench rebalance --json` writes, it runs that com
 
 picture.py --median CHART.svg REPORT.json... draws the median of several runs of one join, or of
 one command with --paired, and prints a table of them all."""
-import json
+import contextlib
 import math
 import os
 import subprocess
@@ -134,7 +134,10 @@ def draw_load(drawing):
     ideal = capacity["ideal"] * capacity["before"]["ops_per_s"] if capacity else 0
     top = round_up(max(ideal, 1, *seconds["ops"][int(drawing.begin):]))
     drawing.add("text", "operations per second", x=LEFT, y=92, kind="ink")
-    throughput = lambda value: 280 - 178 * value / top
+
+    def throughput(value):
+        return 280 - 178 * value / top
+
     drawing.grid([0, top / 2, top], throughput, "{:,.0f}".format)
     drawing.line(seconds["ops"], throughput, "")
     if capacity:
@@ -142,8 +145,10 @@ def draw_load(drawing):
     lowest = math.floor(math.log10(max(min(seconds["p50_ms"]), 0.1)))
     highest = math.ceil(math.log10(max(seconds["p99_ms"])))
     drawing.add("text", "latency: p99 (thick) and median (thin)", x=LEFT, y=310, kind="ink")
-    latency = lambda value: (
-        400 - 80 * (math.log10(max(value, 10 ** lowest)) - lowest) / (highest - lowest))
+
+    def latency(value):
+        return 400 - 80 * (math.log10(max(value, 10 ** lowest)) - lowest) / (highest - lowest)
+
     drawing.grid([10 ** power for power in range(lowest, highest + 1)], latency,
                  lambda ms: f"{ms:g} ms" if ms < 1000 else f"{ms / 1000:g} s")
     drawing.line(seconds["p50_ms"], latency, "thin")
@@ -304,33 +309,52 @@ def measure():
     with tempfile.TemporaryDirectory() as folder:
         path = os.path.join(folder, "report.json")
         subprocess.run([os.path.join(ROOT, "build/decree"), *COMMAND, "--json", path], check=True)
-        with open(path, encoding="utf-8") as file:
-            return json.load(file)
+        return joins.read(path)
+
+
+@contextlib.contextmanager
+def fields_of(names):
+    """Fields are not validated first, so one that is missing or wrong fails where it is used."""
+    try:
+        yield
+    except (ArithmeticError, AttributeError, LookupError, StopIteration, TypeError,
+            ValueError) as error:
+        cause = f"the field {error} is missing" if isinstance(error, KeyError) else repr(error)
+        raise ValueError(f"cannot draw {', '.join(names)}: {cause}. Use the report of a finished "
+                         "`decree bench rebalance --json`.") from error
+
+
+def save(picture, path):
+    with open(path, "w", encoding="utf-8") as file:
+        file.write(picture)
 
 
 def draw_median(paths):
     if not paths or not paths[0].endswith(".svg"):
-        sys.exit("error: --median needs the name of an SVG file, and then the reports")
-    try:
-        reports = joins.load(paths[1:])
-    except (OSError, ValueError) as error:
-        sys.exit(f"error: {error}")
-    with open(paths[0], "w", encoding="utf-8") as file:
-        file.write(picture_of(joins.median(reports), [joins.spread(reports)]))
-    print(joins.table(reports))
+        raise ValueError("--median needs the name of an SVG file, and then the reports")
+    reports = joins.load(paths[1:])
+    with fields_of(paths[1:]):
+        picture = picture_of(joins.median(reports), [joins.spread(reports)])
+        table = joins.table(reports)
+    save(picture, paths[0])
+    print(table)
+
+
+def draw_one(paths):
+    report = joins.read(paths[0]) if paths else measure()
+    with fields_of(paths[:1] or ["the run"]):
+        picture = picture_of(report)
+    save(picture, paths[1] if len(paths) > 1 else PICTURE)
 
 
 def main(paths):
-    if paths[:1] == ["--median"]:
-        draw_median(paths[1:])
-        return
-    if paths:
-        with open(paths[0], encoding="utf-8") as file:
-            report = json.load(file)
-    else:
-        report = measure()
-    with open(paths[1] if len(paths) > 1 else PICTURE, "w", encoding="utf-8") as file:
-        file.write(picture_of(report))
+    try:
+        if paths[:1] == ["--median"]:
+            draw_median(paths[1:])
+        else:
+            draw_one(paths)
+    except (OSError, ValueError) as error:
+        sys.exit(f"error: {error}")
 
 
 if __name__ == "__main__":
