@@ -72,11 +72,20 @@ def test_the_walk(cluster):
     try:
         follow_getting_started(shell)
         shell.run("seq 100 | sed 's|.*|user/&\\tvalue &|' | build/decree import -")
-        outputs = shell.follow(manual("operations"))
+        page, outputs = manual("operations"), {}
+        shell.follow(page, "## Add a node")
         expect(len(shell.background) == 4, "four nodes were started")
+
+        def has_its_share():
+            nodes = http_call(shell.ports["4780"], "GET", "/v1/admin/nodes").json()["nodes"]
+            return len(nodes) == 4 and abs(nodes[3]["replicas"] - 6) <= 1
+
+        wait_until("the fourth node has its share of the replicas", has_its_share, 60)
+        shell.run("build/decree rebalance status --watch")
+        for heading in re.findall(r"(?m)^## .*\n", _text("operations")):
+            if heading != "## Add a node\n" and commands_of(page, heading):
+                outputs.update(shell.follow(page, heading))
         expect("all replicas are equal" in outputs["build/decree check"], f"{outputs}")
-        plan = outputs["build/decree plan"]
-        expect("node 4 has 0" in plan, f"the plan tells what the fourth node gets: {plan}")
         nodes = http_call(shell.ports["4780"], "GET", "/v1/admin/nodes").json()["nodes"]
         expect([n["state"] for n in nodes] == ["up", "up", "up", "removed"], f"{nodes}")
         expect("move_done" in shell.run("build/decree log --shard 0"), "the log has the moves")
@@ -205,6 +214,9 @@ def test_a_lost_zone(cluster):
         _wait_for_status(shell, nodes_up=3, shards_under_replicated=0, moves_active=0)
         shell.background[2].kill()
         shell.follow(manual("backup-and-recovery"), "## Recover from a lost zone")
+        translate = shell.translate
+        shell.translate = lambda line: translate(re.sub(r"(drain|remove) 4", r"\1 3", line))
+        shell.follow(manual("operations"), "## Drain and remove a node", any_numbers=True)
         _wait_for_status(shell, nodes_up=3, nodes_total=3, shards_healthy=8)
         expect(shell.run("curl -f http://127.0.0.1:4783/v1/kv/k") == "v", "the new node serves")
     finally:
