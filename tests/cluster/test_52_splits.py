@@ -3,6 +3,8 @@ import json
 import os
 import shutil
 import subprocess
+import threading
+from concurrent import futures
 from pathlib import Path
 
 from bank_probe import expect_no_transaction_left
@@ -260,3 +262,26 @@ def test_auto_can_come_from_a_configuration_file_and_needs_level_3(cluster):
     node = cluster.new_node("--config", cluster.path("decreed.toml")).start()
     facts = node.get_json("/v1/admin/cluster")
     expect((facts["shards"], facts["split"]) == (1, "on"), str(facts))
+
+
+def test_checks_follow_single_replicas_through_splits_and_moves(cluster):
+    node = cluster.of(3, "auto", "--replicas", "1")[0]
+    fill(cluster)
+    finished = threading.Event()
+
+    def check_until_the_end(index):
+        while not finished.is_set():
+            for shard in cluster.shards()[index::4]:
+                answer = node.call("POST", f"/v1/admin/shards/{shard['id']}:check?timeout=30s",
+                                   timeout=60)
+                expect(answer.status == 200 and answer.json()["equal"], f"the check: {answer}")
+
+    with futures.ThreadPoolExecutor() as pool:
+        checkers = [pool.submit(check_until_the_end, index) for index in range(4)]
+        try:
+            for count in range(2, 13):
+                run(cluster, "shard", "split", "--to", str(count), "--watch")
+        finally:
+            finished.set()
+        for checker in checkers:
+            checker.result()

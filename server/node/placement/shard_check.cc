@@ -111,7 +111,8 @@ void ShardCheck::Mark(NodeId node) {
                   [self = shared_from_this()](RpcResponse response) { self->OnMarked(response); });
 }
 
-// A mark changes nothing, so one whose outcome is unknown may be written again.
+// A mark changes nothing, so one whose outcome is unknown may be written again. Each attempt lists
+// the members anew, because a move may have replaced all that the last one knew.
 void ShardCheck::OnMarked(const RpcResponse& response) {
   const auto result = DecodeResponse<Method::kWrite>(response);
   if (response.code == Errc::kOk && result && result->code == Errc::kOk) {
@@ -120,9 +121,8 @@ void ShardCheck::OnMarked(const RpcResponse& response) {
     pause_ = kPause;
     return Collect();
   }
-  const NodeId next =
-      response.code == Errc::kNotLeader && response.leader ? response.leader : NextNode();
-  After(kPause, [next](ShardCheck& self) { self.Mark(next); });
+  const NodeId hint = response.code == Errc::kNotLeader ? response.leader : NodeId{};
+  After(kPause, [hint](ShardCheck& self) { self.Begin(hint); });
 }
 
 void ShardCheck::Collect() {
@@ -171,6 +171,16 @@ void ShardCheck::OnStatus(std::size_t index, const RpcResponse& response) {
 
 bool ShardCheck::MarkIsOld() const { return Now() - marked_at_ > kMarkPatience; }
 
+bool ShardCheck::AwaitsFormerMember() const {
+  const rebalance::PlacementState* state = port_->state();
+  if (state == nullptr) return false;
+  const auto& members = state->Shard(checked_.shard)->entry.replicas;
+  return std::ranges::any_of(checked_.replicas, [&](const CheckedReplica& replica) {
+    return Awaited(replica) &&
+           std::ranges::count(members, replica.place.replica, &ReplicaPlace::replica) == 0;
+  });
+}
+
 void ShardCheck::OnRound() {
   if (--asked_ > 0) return;
   const auto& replicas = checked_.replicas;
@@ -179,7 +189,7 @@ void ShardCheck::OnRound() {
     port_->OnChecked(checked_);
     return Answer([](const Waiter&) { return true; });
   }
-  if (!MarkIsOld()) {
+  if (!MarkIsOld() && !AwaitsFormerMember()) {
     After(pause_, [](ShardCheck& self) { self.Collect(); });
     pause_ = std::min<Duration>(pause_ * 2, kLongestPause);
     return;

@@ -67,6 +67,7 @@ class ShardCheck : public std::enable_shared_from_this<ShardCheck> {
   void OnStatus(std::size_t index, const RpcResponse& response);
   void OnRound();
   bool MarkIsOld() const;
+  bool AwaitsFormerMember() const;
   bool MayBeResumed() const;
   void After(Duration pause, std::function<void(ShardCheck&)> step);
   Instant Now() const { return port_->executor().Now(); }

@@ -1,6 +1,7 @@
 """Reads a store in each way, and compares the answers with the model."""
 import collections
 import json
+import time
 import urllib.parse
 
 from harness import Failure, expect
@@ -105,6 +106,8 @@ def check_gets(store, history, keys):
 
 
 def check_replicas(store):
+    began = time.monotonic()
+
     def has_only_known_damage(shard):
         """A replica that names a file which a step has damaged is right to fail the check."""
         digests = {replica["digest"] for replica in shard["replicas"] if replica["digest"]}
@@ -114,7 +117,10 @@ def check_replicas(store):
 
     def judge(done):
         report = json.loads(done.stdout) if done.stdout else {"different": 0, "shards": []}
-        excused = sum(map(has_only_known_damage, report["shards"]))
+        compared = [shard for shard in report["shards"] if "replicas" in shard]
+        expect(compared == report["shards"] or store.was_disturbed_since(began),
+               f"decree check could not check an undisturbed store: {done.stderr.decode()}")
+        excused = sum(map(has_only_known_damage, compared))
         expect(report["different"] <= excused,
                f"decree check: {done.stderr.decode()}{done.stdout[:3000].decode()}")
     store.run("-o", "json", "check", judge=judge)
