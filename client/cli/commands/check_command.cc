@@ -1,6 +1,7 @@
 // check: are all replicas of a shard equal, and does each have as many keys as it counts?
 #include <iostream>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "client/bulk/known_ranges.h"
@@ -92,7 +93,26 @@ class CheckProblems {
   std::vector<std::string> uncounted_;
 };
 
-int CheckAll(Context& context, const std::vector<std::string>& shards) {
+// A parent that splits before its turn is compared without the rows of its child.
+std::vector<std::string> UnlistedShards(Context& context, Progress& progress,
+                                        const std::vector<std::string>& listed) {
+  const auto reply = context.db().Admin("GET", "/v1/admin/shards", {}, context.patience());
+  boost::system::error_code bad;
+  const json::value answer = reply ? json::parse(reply->body, bad) : json::value();
+  if (!reply || reply->status >= 400 || bad) {
+    progress.EndLine();
+    context.err << "warning: could not look for shards that split during the check\n";
+    return {};
+  }
+  const std::set<std::string> known(listed.begin(), listed.end());
+  std::vector<std::string> unlisted;
+  for (const json::value& shard : List(answer, "shards")) {
+    if (!known.contains(Field(shard, "id"))) unlisted.push_back(Field(shard, "id"));
+  }
+  return unlisted;
+}
+
+int CheckAll(Context& context, std::vector<std::string> shards) {
   const InterruptGuard guard(InterruptGuard::End::kSoon);
   Progress progress(context.err, context.err_is_terminal, "check", shards.size());
   json::array answers;
@@ -102,7 +122,13 @@ int CheckAll(Context& context, const std::vector<std::string>& shards) {
   CheckCounts of_placement;
   CheckProblems problems;
   int exit = kExitOk;  // of the first shard that could not be checked
-  for (const std::string& shard : shards) {
+  for (std::size_t i = 0; i < shards.size(); ++i) {
+    // The placement group follows all shards. An incomplete check need not wait for their list.
+    if (i > 0 && shards[i] == "placement" && unchecked == 0 && !Interrupted()) {
+      const std::vector<std::string> children = UnlistedShards(context, progress, shards);
+      shards.insert(shards.end() - 1, children.begin(), children.end());
+    }
+    const std::string& shard = shards[i];
     const auto check = Interrupted() ? Result<ShardCheck>(GivenUp())
                                      : CheckShard(context.db(), shard, context.patience());
     if (!check) {
@@ -147,7 +173,7 @@ int Check(Context& context, const std::string& shard) {
     shards.push_back(ToString(each.id));
   }
   shards.emplace_back("placement");
-  return CheckAll(context, shards);
+  return CheckAll(context, std::move(shards));
 }
 
 }  // namespace
