@@ -281,6 +281,9 @@ def test_checks_follow_single_replicas_through_splits_and_moves(cluster):
         try:
             for count in range(2, 13):
                 run(cluster, "shard", "split", "--to", str(count), "--watch")
+            wait_until("shards have moved to every node", lambda: len(
+                {replica["node"] for shard in cluster.shards()
+                 for replica in shard["replicas"]}) == 3, 120)
         finally:
             finished.set()
         for checker in checkers:

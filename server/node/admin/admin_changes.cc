@@ -338,9 +338,8 @@ void Impl::ChangeNode(AdminCall&& call) {
   if (change.state == NodeState::kDraining && !drains) {
     return Drain(std::move(call), {id}, {{"id", id.value}});
   }
-  Propose(std::move(call), std::move(change), [id](const CommandResult&) {
-    return AdminOk(json::object{{"id", id.value}}, 202);
-  });
+  Propose(std::move(call), std::move(change),
+          [id](const CommandResult&) { return AdminOk(json::object{{"id", id.value}}, 202); });
 }
 
 // {"for_s": 600}: leaderships only, and no replacement meanwhile.
@@ -520,18 +519,21 @@ void Impl::CheckShard(AdminCall&& call) {
   if (!shard) return call.Fail(shard.error());
   const Duration patience = call.patience;
   const auto answer = [call = std::move(call), &port = port](Result<CheckedShard> checked) {
+    if (!checked && checked.error() == Errc::kNotLeader) {
+      return call.FailHere({Errc::kUnavailable, checked.error().detail()});
+    }
     if (!checked) return call.Fail(checked.error());
     json::array replicas;
     for (const CheckedReplica& one : checked->replicas) {
       const std::string& problem = one.HasDigest() || one.digest.empty() ? one.gone : one.digest;
-      replicas.push_back(json::object{
-          {"node", one.place.node.value},
-          {"replica", one.place.replica.value},
-          {"digest", one.HasDigest() ? json::value(one.digest) : json::value(nullptr)},
-          {"problem", problem.empty() ? json::value(nullptr) : json::value(problem)},
-          {"reading", one.IsReading(port.executor().Now())},
-          {"keys", one.count ? json::value(one.count->keys) : json::value(nullptr)},
-          {"rows", one.count ? json::value(one.count->rows) : json::value(nullptr)}});
+      replicas.push_back(
+          json::object{{"node", one.place.node.value},
+                       {"replica", one.place.replica.value},
+                       {"digest", one.HasDigest() ? json::value(one.digest) : json::value(nullptr)},
+                       {"problem", problem.empty() ? json::value(nullptr) : json::value(problem)},
+                       {"reading", one.IsReading(port.executor().Now())},
+                       {"keys", one.count ? json::value(one.count->keys) : json::value(nullptr)},
+                       {"rows", one.count ? json::value(one.count->rows) : json::value(nullptr)}});
     }
     json::value mismatch;
     if (const auto found = FindKeyCountMismatch(*checked)) {

@@ -84,17 +84,22 @@ void ShardCheck::After(Duration pause, std::function<void(ShardCheck&)> step) {
   });
 }
 
+// Starts from nothing, because digests of different marks must never be compared.
 void ShardCheck::Begin(NodeId leader) {
-  const rebalance::PlacementState* state = port_->state();
-  if (state) {
-    checked_.replicas.clear();
-    for (const ReplicaPlace& place : state->Shard(checked_.shard)->entry.replicas) {
-      const bool stale = port_->IsStale(checked_.shard, place);
-      checked_.replicas.push_back(
-          {place, {}, stale ? "its disk was restored from an old snapshot" : gone_(place)});
-    }
-  }
   checked_.slot = {};
+  checked_.replicas.clear();
+  const rebalance::PlacementState* state = port_->state();
+  if (state == nullptr) {
+    running_ = false;
+    const Error deposed(Errc::kNotLeader, "this node is not the placement leader");
+    for (const Waiter& waiter : std::exchange(waiters_, {})) waiter.done(deposed);
+    return;
+  }
+  for (const ReplicaPlace& place : state->Shard(checked_.shard)->entry.replicas) {
+    const bool stale = port_->IsStale(checked_.shard, place);
+    checked_.replicas.push_back(
+        {place, {}, stale ? "its disk was restored from an old snapshot" : gone_(place)});
+  }
   Mark(leader ? leader : NextNode());
 }
 
@@ -106,7 +111,7 @@ void ShardCheck::Mark(NodeId node) {
   Command command;
   command.kind = CommandKind::kMark;
   RpcRequest request = MakeCall<Method::kWrite>(checked_.shard, kAttemptMs, command);
-  if (const auto* state = port_->state()) *request.depth = state->ranges().DepthOf(checked_.shard);
+  *request.depth = port_->state()->ranges().DepthOf(checked_.shard);
   port_->CallNode(node, std::move(request),
                   [self = shared_from_this()](RpcResponse response) { self->OnMarked(response); });
 }

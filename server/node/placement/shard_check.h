@@ -48,7 +48,8 @@ class ShardCheck : public std::enable_shared_from_this<ShardCheck> {
   }
 
   // Answered when all digests are there, or after `patience` with what is there by then; an error
-  // if no mark could be written. `leader`: where to try first; 0: unknown.
+  // if no mark could be written. kNotLeader: this node no longer knows the placement, so another
+  // must check. `leader`: where to try first; 0: unknown.
   void Join(NodeId leader, Duration patience, Done done);
   bool running() const { return running_; }
   void Cancel();  // answers everybody with what is there

@@ -12,12 +12,12 @@
 namespace decree::node {
 namespace {
 
-// One shard, whose only replica is on node 1.
+// One shard, which starts with one replica on node 1.
 class ShardCheckTest : public ::testing::Test, public PlacementWorld {
  protected:
   static constexpr ShardId kShard{0};
 
-  ShardCheckTest() : PlacementWorld(1, 1) {
+  ShardCheckTest() : PlacementWorld(1) {
     Join(2);
     mover_.Start();
   }
@@ -29,6 +29,10 @@ class ShardCheckTest : public ::testing::Test, public PlacementWorld {
     };
     if (!delayed) return call();
     delayed_call_ = std::move(call);
+  }
+
+  const rebalance::PlacementState* state() override {
+    return has_placement_replica_ ? PlacementWorld::state() : nullptr;
   }
 
   void StartCheck() {
@@ -58,6 +62,7 @@ class ShardCheckTest : public ::testing::Test, public PlacementWorld {
   MoveDriver mover_{*this};
   ShardChecks checks_{*this, [](const ReplicaPlace&) { return std::string(); }};
   std::optional<Result<CheckedShard>> answer_;
+  bool has_placement_replica_ = true;
   std::optional<Method> delayed_method_;
   std::function<void()> delayed_call_;
 };
@@ -70,6 +75,21 @@ TEST_F(ShardCheckTest, FindsALeaderThatMovedBeforeTheMark) {
 TEST_F(ShardCheckTest, DoesNotWaitForAReplicaThatLeftAfterTheMark) {
   CheckWithAMoveBefore(Method::kReplicaStatus);
   ExpectEqualWithinASecond();
+}
+
+TEST_F(ShardCheckTest, DoesNotMixTheDigestsOfTwoMarksAfterThePlacementReplicaHasLeft) {
+  const MoveId added = Start(kShard, ReplicaId{}, NodeId{2});
+  ASSERT_TRUE(clock().RunUntil([&] { return Ended(added); }));
+  down.insert(NodeId{2});
+  StartCheck();
+  clock().RunFor(1s);
+  has_placement_replica_ = false;
+  clock().RunFor(10s);
+  down.clear();
+  clock().RunFor(2s);
+  ASSERT_TRUE(answer_) << "the check still waits";
+  ASSERT_FALSE(*answer_) << "node 1 gave its digest for an earlier mark than node 2";
+  EXPECT_EQ(answer_->error(), Errc::kNotLeader);
 }
 
 TEST_F(ShardCheckTest, KeepsItsMarkWhileTheMembersStay) {
