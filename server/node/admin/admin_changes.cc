@@ -338,8 +338,9 @@ void Impl::ChangeNode(AdminCall&& call) {
   if (change.state == NodeState::kDraining && !drains) {
     return Drain(std::move(call), {id}, {{"id", id.value}});
   }
-  Propose(std::move(call), std::move(change),
-          [id](const CommandResult&) { return AdminOk(json::object{{"id", id.value}}, 202); });
+  Propose(std::move(call), std::move(change), [id](const CommandResult&) {
+    return AdminOk(json::object{{"id", id.value}}, 202);
+  });
 }
 
 // {"for_s": 600}: leaderships only, and no replacement meanwhile.
@@ -526,14 +527,14 @@ void Impl::CheckShard(AdminCall&& call) {
     json::array replicas;
     for (const CheckedReplica& one : checked->replicas) {
       const std::string& problem = one.HasDigest() || one.digest.empty() ? one.gone : one.digest;
-      replicas.push_back(
-          json::object{{"node", one.place.node.value},
-                       {"replica", one.place.replica.value},
-                       {"digest", one.HasDigest() ? json::value(one.digest) : json::value(nullptr)},
-                       {"problem", problem.empty() ? json::value(nullptr) : json::value(problem)},
-                       {"reading", one.IsReading(port.executor().Now())},
-                       {"keys", one.count ? json::value(one.count->keys) : json::value(nullptr)},
-                       {"rows", one.count ? json::value(one.count->rows) : json::value(nullptr)}});
+      replicas.push_back(json::object{
+          {"node", one.place.node.value},
+          {"replica", one.place.replica.value},
+          {"digest", one.HasDigest() ? json::value(one.digest) : json::value(nullptr)},
+          {"problem", problem.empty() ? json::value(nullptr) : json::value(problem)},
+          {"reading", one.IsReading(port.executor().Now())},
+          {"keys", one.count ? json::value(one.count->keys) : json::value(nullptr)},
+          {"rows", one.count ? json::value(one.count->rows) : json::value(nullptr)}});
     }
     json::value mismatch;
     if (const auto found = FindKeyCountMismatch(*checked)) {
