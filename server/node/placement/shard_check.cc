@@ -117,7 +117,7 @@ void ShardCheck::Mark(NodeId node) {
 }
 
 // A mark changes nothing, so one whose outcome is unknown may be written again. Each attempt lists
-// the members anew, because a move may have replaced all that the last one knew.
+// the members again, because a move may have replaced all of them.
 void ShardCheck::OnMarked(const RpcResponse& response) {
   const auto result = DecodeResponse<Method::kWrite>(response);
   if (response.code == Errc::kOk && result && result->code == Errc::kOk) {
