@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(decree VERSION 0.7.0 LANGUAGES CXX
+project(decree VERSION 0.8.0 LANGUAGES CXX
         DESCRIPTION "An embeddable, sharded key-value store with live shard moves")
 
 option(DECREE_CLIENT_ONLY "Build only the client library, which needs no RocksDB" OFF)
