@@ -1,38 +1,89 @@
-// A program that embeds a node and runs CheckedClients on it until it is killed. It takes the flags
-// that tests/cluster/harness.py gives decreed; see tests/cluster/embedded_chaos.py.
+// A program that embeds a node until SIGTERM. It takes the flags that tests/cluster gives decreed.
+// With --versions it also runs CheckedClients on the node; see tests/cluster/embedded_chaos.py.
 #include <fcntl.h>
+#include <signal.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
 #include <filesystem>
 #include <fstream>
 #include <map>
+#include <optional>
+#include <sstream>
 
 #include "decree/node.h"
 #include "tests/embedding/checked_clients.h"
 
+namespace {
+
+using Flags = std::map<std::string, std::vector<std::string>>;
+
+// The tests look for the level, as decreed writes it.
+void Log(decree::LogLevel level, std::string_view line) {
+  std::cerr << (level == decree::LogLevel::kError ? "level=error " : "") + std::string(line) + '\n';
+}
+
+[[noreturn]] void Fail(const std::string& reason) {
+  Log(decree::LogLevel::kError, reason);
+  _exit(1);
+}
+
+decree::NodeOptions OptionsOf(const Flags& flags) {
+  const auto value = [&](const char* name, const char* otherwise) -> std::string {
+    return flags.contains(name) ? flags.at(name).back() : otherwise;
+  };
+  const auto number = [&](const char* name, const char* otherwise) {
+    return static_cast<std::uint32_t>(std::stoul(value(name, otherwise)));
+  };
+  decree::NodeOptions options{.dirs = flags.at("--data"),
+                              .listen = flags.at("--listen").back(),
+                              .http = flags.at("--http").back(),
+                              .insecure = true};
+  std::istringstream addresses(value("--join", ""));
+  for (std::string address; std::getline(addresses, address, ',');) options.join.push_back(address);
+  options.shards = value("--shards", "") == "auto" ? decree::kAutoShards : number("--shards", "2");
+  options.replicas = number("--replicas", "3");
+  options.bootstrap_expect = number("--bootstrap-expect", "0");
+  options.memory_bytes = std::uint64_t{number("--memory", "0MiB")} << 20;
+  options.log = Log;
+  options.on_fatal = Fail;
+  return options;
+}
+
+void WritePorts(const decree::Node& node, const std::string& path) {
+  std::ofstream(path + ".new") << "{\"node\":" << node.id() << ",\"rpc\":" << node.rpc_port()
+                               << ",\"http\":" << node.http_port() << "}";
+  std::filesystem::rename(path + ".new", path);
+}
+
+decree::SharedVersions& MapVersions(const std::string& path) {
+  void* shared = mmap(nullptr, sizeof(decree::SharedVersions), PROT_READ | PROT_WRITE, MAP_SHARED,
+                      open(path.c_str(), O_RDWR | O_CLOEXEC), 0);
+  if (shared == MAP_FAILED) Fail("cannot map " + path);
+  return *static_cast<decree::SharedVersions*>(shared);
+}
+
+}  // namespace
+
 // NOLINTNEXTLINE(bugprone-exception-escape): the test reports the abort
 int main(int argc, char** argv) {
-  std::map<std::string, std::string> flags;
-  for (int i = 2; i < argc; i += 2) flags[argv[i - 1]] = argv[i];
-  decree::NodeOptions options{.dirs = {flags.at("--data")},
-                              .listen = flags.at("--listen"),
-                              .http = flags.at("--http"),
-                              .insecure = true,
-                              .shards = 2};
-  if (flags.contains("--join")) options.join = {flags.at("--join")};
-  options.log = [](decree::LogLevel, std::string_view line) { std::cerr << line << '\n'; };
-  const auto node = decree::Node::Open(options).value();
+  Flags flags;
+  for (int i = 2; i < argc; i += 2) flags[argv[i - 1]].emplace_back(argv[i]);
+  sigset_t stop;
+  sigemptyset(&stop);
+  sigaddset(&stop, SIGTERM);
+  pthread_sigmask(SIG_BLOCK, &stop, nullptr);  // before Open, so that its threads inherit this
 
-  const std::string& ports = flags.at("--ports-file");
-  std::ofstream(ports + ".new") << "{\"node\":" << node->id() << ",\"rpc\":" << node->rpc_port()
-                                << ",\"http\":" << node->http_port() << "}";
-  std::filesystem::rename(ports + ".new", ports);
+  const auto opened = decree::Node::Open(OptionsOf(flags));
+  if (!opened) Fail("cannot open: " + opened.error().ToString());
+  decree::Node& node = **opened;
+  WritePorts(node, flags.at("--ports-file").back());
 
-  void* shared = mmap(nullptr, sizeof(decree::SharedVersions), PROT_READ | PROT_WRITE, MAP_SHARED,
-                      open(flags.at("--versions").c_str(), O_RDWR | O_CLOEXEC), 0);
-  if (shared == MAP_FAILED) return 1;
-  const decree::CheckedClients clients(node->client(),
-                                       *static_cast<decree::SharedVersions*>(shared));
-  while (true) pause();
+  std::optional<decree::CheckedClients> clients;
+  if (flags.contains("--versions"))
+    clients.emplace(node.client(), MapVersions(flags.at("--versions").back()));
+  int received = 0;
+  sigwait(&stop, &received);
+  clients.reset();
+  node.Stop(std::chrono::seconds(10));
 }
