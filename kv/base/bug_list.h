@@ -132,6 +132,14 @@
       "a replica whose rows were lost starts all the same (P9)")                                  \
   BUG(SEQUENCE_STAYS_ZERO, "log", "kv/engine/rocksdb/rocks_database.cc",                          \
       "the first rows of a database are ingested at sequence number 0")                           \
+  BUG(OPENED_ROWS_NOT_COMPARED, "test", "kv/engine/rocksdb/rocks_opening.cc",                     \
+      "rows open as the earlier state that a damaged manifest shows (P9)")                        \
+  BUG(LOST_LOG_END_ACCEPTED, "test", "kv/wal/log_recovery.cc",                                    \
+      "a log opens although it has lost its synced end (P9)")                                     \
+  BUG(LOST_FACTS_ACCEPTED, "test", "kv/engine/rocksdb/file_disk_facts.cc",                        \
+      "the metadata of a disk opens as an earlier state (P9)")                                    \
+  BUG(LOG_READ_BEFORE_FLUSH, "test", "server/node/worker/replica_table.cc",                       \
+      "a replica reopens without the records that its former life has queued (P7)")               \
   BUG(IDLE_DATABASE_NOT_FLUSHED, "log", "kv/engine/rocksdb/lazy_database.cc",                     \
       "an idle database is closed without a flush (S6)")                                          \
   BUG(SESSION_CHECK_AT_PROPOSE, "session", "kv/state/kv_apply.cc",                                \

@@ -83,6 +83,7 @@ class PendingRows : public Engine {
     engine_.SetDamageListener(std::move(listener));
   }
   void Verify(Done done) override { engine_.Verify(std::move(done)); }
+  void VerifyManifest(const Done& done) override { engine_.VerifyManifest(done); }
   std::uint64_t ApproximateBytes() const override;
   std::uint64_t UnflushedBytes() const override;
 

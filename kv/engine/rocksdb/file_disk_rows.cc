@@ -7,10 +7,9 @@
 
 #include "kv/base/bug.h"
 #include "kv/engine/rocksdb/rocks_directory.h"
+#include "kv/engine/rocksdb/rocks_opening.h"
 #include "kv/engine/rocksdb/rocks_sequence.h"
 #include "kv/engine/rocksdb/rocks_snapshot.h"
-#include "kv/engine/rocksdb/rocks_view.h"
-#include "kv/state/state_machine.h"
 
 namespace decree::store {
 namespace {
@@ -18,13 +17,6 @@ namespace {
 constexpr std::string_view kNew = ".new";
 
 std::string NameOf(ReplicaKey key) { return ToString(key.shard) + "-" + ToString(key.replica); }
-
-// Whether the stored rows are known to end below this slot.
-bool EndsBelow(std::shared_ptr<RocksDatabase> database, Slot slot) {
-  if (!slot) return false;
-  const auto facts = ReadFacts(*NewRocksView(std::move(database), /*pinned=*/false));
-  return facts && facts->value_or(MachineFacts()).applied < slot;
-}
 
 std::optional<ReplicaKey> KeyOf(const std::string& name) {
   ReplicaKey key;
@@ -156,41 +148,36 @@ Result<std::unique_ptr<Engine>> FileDiskRows::OpenAndUnlock(ReplicaKey key, Slot
 // writes.
 Result<std::shared_ptr<LazyDatabase>> FileDiskRows::OpenExisting(LazyDatabase::Options options,
                                                                  Slot trimmed) {
-  auto settled = OpenIfSettled(options, trimmed);
+  // The log replays what follows its trim, so any state from there on will do.
+  const RowsState expected{trimmed, std::nullopt};
+  auto settled = OpenIfSettled(options, expected);
   if (!settled) return settled.error();
   if (*settled) return std::make_shared<LazyDatabase>(std::move(options), nullptr, *settled);
-  auto writable = OpenRocksDatabase(options.path, false, shared_, options.use, options.filter);
+  auto writable = OpenStoredRows(options.directory(), RocksAccess::kReadWrite, expected);
   if (!writable) return writable.error();
   return std::make_shared<LazyDatabase>(std::move(options), *std::move(writable), nullptr);
 }
 
 // Opens the database read-only. Null if it has a compaction to run, leftover files to delete or
-// rows at sequence number 0, or does not open: opening it for writing tells damage from an I/O
-// error.
-//
-// A manifest that was cut opens as an earlier state, whose later tables look like leftovers. Rows
-// that end below the log are therefore never opened for writing here, which would delete those.
+// rows at sequence number 0.
 Result<std::shared_ptr<RocksDatabase>> FileDiskRows::OpenIfSettled(
-    const LazyDatabase::Options& options, Slot trimmed) {
-  auto database = OpenRocksDatabaseReadOnly(options.path, shared_, options.use);
-  if (!database && database.error() == Errc::kCorruption && trimmed) {
-    const auto damaged = OpenDamagedRocksDatabase(options.path, shared_);
-    if (damaged && EndsBelow(*damaged, trimmed)) return database;
-  }
-  if (!database) return std::shared_ptr<RocksDatabase>();
+    const LazyDatabase::Options& options, const RowsState& expected) {
+  auto database = OpenStoredRows(options.directory(), RocksAccess::kReadOnly, expected);
+  // One failed call does not show that the disk has failed.
+  if (!database && database.error() != Errc::kCorruption)
+    database = OpenStoredRows(options.directory(), RocksAccess::kReadOnly, expected);
+  if (!database) return database;
   const Result<std::vector<std::string>> names = files_->List(options.path);
   if (!names) return names.error();
   const auto data_files = static_cast<std::size_t>(std::ranges::count_if(*names, IsDataFile));
-  const bool has_unlisted = (*database)->CountDataFiles() != data_files;
-  const bool is_cut = has_unlisted && EndsBelow(*database, trimmed);
-  if (!is_cut && ((*database)->NeedsCompaction() || has_unlisted ||
-                  (data_files > 0 && IsAtSequenceZero((*database)->db())))) {
+  if ((*database)->NeedsCompaction() || (*database)->CountDataFiles() != data_files ||
+      (data_files > 0 && IsAtSequenceZero((*database)->db()))) {
     return std::shared_ptr<RocksDatabase>();
   }
   // The replica takes these rows for durable, but a killed process may not have synced their last
   // change. Tables are synced before the manifest names them.
   for (const std::string& name : *names) {
-    if (!name.starts_with("MANIFEST-")) continue;
+    if (!IsManifest(name)) continue;
     const auto manifest = files_->Open(options.path + "/" + name, File::Mode::kReadWrite);
     if (!manifest) return manifest.error();
     if (Status synced = (*manifest)->Sync(); !synced) return synced.error();

@@ -61,7 +61,7 @@ class FileDiskRows {
                                                 std::unique_lock<std::mutex> lock);
   Result<std::shared_ptr<LazyDatabase>> OpenExisting(LazyDatabase::Options options, Slot trimmed);
   Result<std::shared_ptr<RocksDatabase>> OpenIfSettled(const LazyDatabase::Options& options,
-                                                       Slot trimmed);
+                                                       const RowsState& expected);
   Status MakeRoom(const std::string& path);
   Status MoveAside(const std::string& path);
   Status TakeOut(ReplicaKey key, Status (FileDiskRows::*aside)(const std::string& path));

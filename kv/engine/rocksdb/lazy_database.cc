@@ -154,17 +154,18 @@ void LazyDatabase::OpenInBackground() {
   });
 }
 
-Result<std::shared_ptr<RocksDatabase>> LazyDatabase::OpenWritable(RocksDatabase* read_only) const {
+Result<std::shared_ptr<RocksDatabase>> LazyDatabase::OpenWritable(
+    const std::shared_ptr<RocksDatabase>& read_only) const {
   const Status room = options_.shared->CheckRoom(kBytesToOpen, options_.path);
   if (!room) return room.error();
-  const bool create = read_only == nullptr;
-  if (create) {
+  if (!read_only) {
     const Status named = options_.shared->files()->SyncDirectory(DirectoryOf(options_.path));
     if (!named) return named.error();
+    return OpenRocksDatabase(options_.path, /*create=*/true, options_.shared, options_.use,
+                             options_.filter);
   }
-  auto database =
-      OpenRocksDatabase(options_.path, create, options_.shared, options_.use, options_.filter);
-  if (database && read_only != nullptr) {
+  auto database = OpenStoredRows(options_.directory(), RocksAccess::kReadWrite, StateOf(read_only));
+  if (database) {
     SOMETIMES(read_only_database_opened_for_writing);
     RocksDatabase::PinFiles(*database, *read_only);  // its views may outlive the next compaction
   }
@@ -180,7 +181,7 @@ Result<std::shared_ptr<RocksEngine>> LazyDatabase::OpenForWriting() {
   if (!shut_down_ && !failure_ && !layers_.writable) {
     before = layers_;
     lock.unlock();
-    auto opened = OpenWritable(before.read_only.get());
+    auto opened = OpenWritable(before.read_only);
     if (!opened && opened.error() == kFailedRead) {
       options_.use->OnReadError({Errc::kIo, opened.error().detail()});
       return Error(Errc::kBusy, opened.error().detail());
@@ -258,14 +259,32 @@ void LazyDatabase::Close(std::uint64_t changes) {
            database->version() == version;
   };
   if (!is_settled()) return;
-  auto read_only = OpenRocksDatabaseReadOnly(options_.path, options_.shared, options_.use);
-  if (!read_only) return;  // the writable instance goes on, and reports damage when it meets it
+  const RowsState state = DECREE_BUG(IDLE_DATABASE_NOT_FLUSHED) ? RowsState() : StateOf(database);
+  auto read_only = OpenStoredRows(options_.directory(), RocksAccess::kReadOnly, state);
   // The next opening may size the levels differently, and must not compact under read-only views.
-  if ((*read_only)->NeedsCompaction()) return;
+  if (read_only && (*read_only)->NeedsCompaction()) return;
   const std::lock_guard lock(mutex_);
-  if (!is_unused() || !is_settled()) return;
+  if (!is_unused() || !is_settled()) return;  // then a difference proves nothing either
+  if (!read_only) {  // the writable instance goes on, because it still knows all its tables
+    if (read_only.error() == Errc::kCorruption) options_.use->OnReadError(read_only.error());
+    return;
+  }
   SOMETIMES(idle_database_closed);
   layers_ = ReadOnlyLayers(*std::move(read_only));
+}
+
+Status LazyDatabase::Verify() {
+  if (Status whole = VerifyManifest(); !whole) return whole;
+  const std::shared_ptr<RocksDatabase> stored = layers().stored();
+  return stored ? stored->Verify() : Status();
+}
+
+Status LazyDatabase::VerifyManifest() {
+  const std::lock_guard transition(transition_mutex_);  // an opening writes a new manifest
+  const std::shared_ptr<RocksDatabase> stored = layers().stored();
+  Status whole = stored ? CheckManifest(*stored) : Status();
+  if (!whole) options_.use->OnReadError(whole.error());
+  return whole;
 }
 
 // Closing a database takes milliseconds, which a worker does not have.

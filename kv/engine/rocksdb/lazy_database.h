@@ -20,6 +20,7 @@
 #include "kv/engine/layered_view.h"
 #include "kv/engine/rocksdb/file_disk.h"
 #include "kv/engine/rocksdb/rocks_engine.h"
+#include "kv/engine/rocksdb/rocks_opening.h"
 
 namespace decree::store {
 
@@ -38,6 +39,8 @@ class LazyDatabase : public std::enable_shared_from_this<LazyDatabase> {
     std::shared_ptr<RowsUse> use;
     LazyLimits limits = {};
     std::shared_ptr<CurrentFilter> filter = std::make_shared<CurrentFilter>();
+
+    RowsDirectory directory() const { return {path, shared, use, filter}; }
   };
   // Where the rows are: in `writable`, or else in `changes` on top of `read_only`.
   struct Layers {
@@ -46,6 +49,10 @@ class LazyDatabase : public std::enable_shared_from_this<LazyDatabase> {
     std::shared_ptr<RocksDatabase> read_only;  // null: there is no database
 
     std::unique_ptr<RowView> ViewOf(RowLayer changed) const;  // unless it is writable
+    // Null if there is no database.
+    std::shared_ptr<RocksDatabase> stored() const {
+      return writable ? writable->database() : read_only;
+    }
   };
 
   // At most one of the two is set. A read-only database must be durable and need no compaction.
@@ -67,6 +74,9 @@ class LazyDatabase : public std::enable_shared_from_this<LazyDatabase> {
   Result<std::shared_ptr<RocksEngine>> OpenForWriting();
   // Call it regularly. It starts a job that closes a database which has not changed for a while.
   void CloseIfIdle(std::chrono::nanoseconds now);
+  // As in Engine, but they block.
+  Status Verify();
+  Status VerifyManifest();
   void Shutdown();  // the engine is gone
 
  private:
@@ -78,7 +88,8 @@ class LazyDatabase : public std::enable_shared_from_this<LazyDatabase> {
   Layers ReadOnlyLayers(std::shared_ptr<RocksDatabase> database) const;
   Layers WritableLayers(std::shared_ptr<RocksDatabase> database) const;
   void OpenInBackground();
-  Result<std::shared_ptr<RocksDatabase>> OpenWritable(RocksDatabase* read_only) const;
+  Result<std::shared_ptr<RocksDatabase>> OpenWritable(
+      const std::shared_ptr<RocksDatabase>& read_only) const;
   std::vector<Held> TakeHeld();
   Status WriteChanges(const RowTable& changes, RocksEngine& engine);
   void Close(std::uint64_t changes);

@@ -136,8 +136,7 @@ class LazyEngine : public Engine {
   void Compact(Done done) override { OnStored(&Engine::Compact, std::move(done)); }
   void Reclaim(Done done) override { OnStored(&Engine::Reclaim, std::move(done)); }
   void MeasureFiles(Measured done) override {
-    const Layers layers = database_->layers();
-    const auto& stored = layers.writable ? layers.writable->database() : layers.read_only;
+    const std::shared_ptr<RocksDatabase> stored = database_->layers().stored();
     if (stored) return MeasureInBackground(stored, options().pools, std::move(done));
     SucceedLater([done = std::move(done)](const Status&) { done(FileContents()); });
   }
@@ -151,10 +150,10 @@ class LazyEngine : public Engine {
     options().use->SetDamageListener(std::move(listener));
   }
   void Verify(Done done) override {
-    const Layers layers = database_->layers();
-    if (layers.writable) return layers.writable->Verify(std::move(done));
-    if (!layers.read_only) return SucceedLater(std::move(done));
-    RunInBackground([layers, done = std::move(done)] { done(layers.read_only->Verify()); });
+    RunInBackground([database = database_, done = std::move(done)] { done(database->Verify()); });
+  }
+  void VerifyManifest(const Done& done) override {
+    RunInBackground([database = database_, done] { done(database->VerifyManifest()); });
   }
   void RunInBackground(std::function<void()> job) override {
     options().pools.paced->Submit(options().use, std::move(job));

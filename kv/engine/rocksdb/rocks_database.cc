@@ -308,6 +308,18 @@ Status RocksDatabase::Verify(const FileFilter& wanted) const {
   return error;
 }
 
+bool RocksDatabase::RepairOptionsFile() {
+  std::vector<rocksdb::LiveFileStorageInfo> files;
+  if (!db_->GetLiveFilesStorageInfo({.wal_size_for_flush = UINT64_MAX}, &files).ok()) return false;
+  const auto options =
+      std::ranges::find(files, rocksdb::kOptionsFile, &rocksdb::LiveFileStorageInfo::file_type);
+  if (options == files.end()) return false;
+  std::uint64_t bytes = 0;
+  const auto sized = db_->GetEnv()->GetFileSize(path_ + "/" + options->relative_filename, &bytes);
+  const bool damaged = sized.ok() ? bytes < options->size : !IsTransient(sized);
+  return damaged && !disk_full() && Written(sizing_.StoreOptions());
+}
+
 bool RocksDatabase::HadBackgroundError() const {
   return Property(*db_, rocksdb::DB::Properties::kBackgroundErrors) > 0;
 }
@@ -470,6 +482,7 @@ Result<std::shared_ptr<RocksDatabase>> OpenDamagedRocksDatabase(
     const std::string& path, std::shared_ptr<RocksShared> shared) {
   rocksdb::Options options = shared->ReadOnlyRowOptions();
   options.paranoid_checks = false;
+  options.max_open_files = 20;  // the minimum
   return OpenInstance(path, options, RocksAccess::kReadOnly, std::move(shared),
                       std::make_shared<RowsUse>(), std::make_shared<CurrentFilter>());
 }

@@ -60,6 +60,10 @@ class RocksDatabase {
   Status Verify(const FileFilter& wanted = nullptr) const;  // as in Engine, but it blocks
   bool disk_full() const { return shared_->disk_full(); }
   RocksShared& shared() const { return *shared_; }
+  const std::shared_ptr<RocksShared>& shared_parts() const { return shared_; }
+  bool is_writable() const { return access_ == RocksAccess::kReadWrite; }
+  // Nothing reads that file, but a checkpoint fails if it cannot copy it. True if it was damaged.
+  bool RepairOptionsFile();
   bool opens_blob_file() const { return shared_->blob_openings().AnyIn(path_); }
   bool NeedsCompaction() const;  // or one is running
   bool FallsBehind() const;      // with its flushes and compactions
@@ -119,7 +123,8 @@ class RocksDatabase {
   std::atomic<bool> closing_{false};
 };
 
-// Opens the rows in a directory; `create` makes an empty database of a missing or empty directory.
+// These three take whatever state the manifest shows. A replica opens through rocks_opening.h.
+// `create` makes an empty database of a missing or empty directory.
 // kFailedRead: a table could not be read (kv/engine/failed_read.h).
 Result<std::shared_ptr<RocksDatabase>> OpenRocksDatabase(
     const std::string& path, bool create, std::shared_ptr<RocksShared> shared,
@@ -128,7 +133,8 @@ Result<std::shared_ptr<RocksDatabase>> OpenRocksDatabase(
 // Writes nothing, holds no descriptor of its own, and is not visited by RocksDB's timer.
 Result<std::shared_ptr<RocksDatabase>> OpenRocksDatabaseReadOnly(
     const std::string& path, std::shared_ptr<RocksShared> shared, std::shared_ptr<RowsUse> use);
-// The same, even if tables or blob files are short or missing. Reads that need them fail.
+// The same, even if tables or blob files are short or missing. Reads that need them fail. It opens
+// few tables in advance.
 Result<std::shared_ptr<RocksDatabase>> OpenDamagedRocksDatabase(
     const std::string& path, std::shared_ptr<RocksShared> shared);
 

@@ -23,11 +23,33 @@ std::string PathIn(const std::string& directory, const std::string& name) {
   return directory + "/" + name;
 }
 
+// Empty if the file is too large to name a manifest.
+Result<std::string> ReadCurrent(Files& files, const std::string& directory) {
+  Result<std::string> text =
+      ReadWholeFile(files, PathIn(directory, "CURRENT"), kMaxOneLineFileBytes);
+  return !text && text.error() == Errc::kCorruption ? std::string() : text;
+}
+
+// None if CURRENT is missing, or names no manifest that exists.
+Result<std::optional<std::string>> FindCurrentManifest(Files& files, const std::string& directory) {
+  const Result<std::vector<std::string>> names = ListIfPresent(files, directory);
+  if (!names) return names.error();
+  if (std::ranges::count(*names, "CURRENT") == 0) return std::optional<std::string>();
+  const Result<std::string> current = ReadCurrent(files, directory);
+  if (!current) return current.error();
+  for (const std::string& name : *names) {
+    if (IsManifest(name) && *current == name + "\n") return std::optional(PathIn(directory, name));
+  }
+  return std::optional<std::string>();
+}
+
 }  // namespace
 
 bool IsDataFile(const std::string& name) {
   return name.ends_with(".sst") || name.ends_with(".blob");
 }
+
+bool IsManifest(const std::string& name) { return name.starts_with("MANIFEST-"); }
 
 bool HoldsDatabase(const std::vector<std::string>& names) {
   return std::ranges::any_of(
@@ -44,13 +66,29 @@ Result<std::vector<std::string>> ListIfPresent(Files& files, const std::string& 
 Result<std::optional<std::string>> FindCorrectCurrent(Files& files, const std::string& directory) {
   const Result<std::vector<std::string>> names = ListIfPresent(files, directory);
   if (!names) return names.error();
-  const auto is_manifest = [](const std::string& name) { return name.starts_with("MANIFEST-"); };
-  if (std::ranges::count_if(*names, is_manifest) != 1) return std::optional<std::string>();
-  const std::string correct = *std::ranges::find_if(*names, is_manifest) + "\n";
+  if (std::ranges::count_if(*names, IsManifest) != 1) return std::optional<std::string>();
+  const std::string correct = *std::ranges::find_if(*names, IsManifest) + "\n";
   if (std::ranges::count(*names, "CURRENT") == 0) return std::optional(correct);
-  const Result<std::string> current = ReadWholeFile(files, PathIn(directory, "CURRENT"));
+  const Result<std::string> current = ReadCurrent(files, directory);
   if (!current) return current.error();
   return *current == correct ? std::optional<std::string>() : correct;
+}
+
+std::string CurrentManifestIn(Files& files, const std::string& directory) {
+  const Result<std::optional<std::string>> manifest = FindCurrentManifest(files, directory);
+  return manifest && *manifest ? **manifest : PathIn(directory, "CURRENT");
+}
+
+Error NameDamagedFile(Files& files, const std::string& directory, const Error& error) {
+  if (error != Errc::kCorruption && error != Errc::kIo) return error;
+  const Result<std::optional<std::string>> found = FindCurrentManifest(files, directory);
+  if (!found) return error;
+  if (!*found) {
+    return {Errc::kCorruption, PathIn(directory, "CURRENT") +
+                                   " is missing or names no existing manifest: " + error.detail()};
+  }
+  if (error != Errc::kCorruption || error.detail().find(**found) != std::string::npos) return error;
+  return {error.code(), error.detail() + " (opened from " + **found + ")"};
 }
 
 Status ReadAllFiles(Files& files, const std::string& directory) {

@@ -6,6 +6,7 @@
 
 #include "kv/engine/rocksdb/rocks_files.h"
 #include "kv/engine/rocksdb/rocks_filter_pass.h"
+#include "kv/engine/rocksdb/rocks_opening.h"
 #include "kv/engine/rocksdb/rocks_snapshot.h"
 #include "kv/engine/rocksdb/rocks_view.h"
 #include "kv/engine/row_table.h"
@@ -164,10 +165,10 @@ void RocksEngine::Checkpoint(SnapshotDone done) {
   const bool queued = pools_.jobs->Submit(
       database_->use(), [database = database_, shared_done, directory, removals = pools_.removals] {
         if (!database->use()->engine_alive()) return (*shared_done)(database->ClosedError());
+        const Slot applied = StateOf(database).applied;
         if (const Status flushed = database->Flush(/*for_checkpoint=*/true); !flushed)
           return (*shared_done)(flushed.error());
-        (*shared_done)(
-            FreezeRocks(database->db(), directory, database->files(), removals, database->use()));
+        (*shared_done)(FreezeRocks(*database, applied, directory, removals));
       });
   if (!queued) (*shared_done)(database_->ClosedError());
 }

@@ -2,6 +2,7 @@
 
 #include "kv/base/check.h"
 #include "kv/base/process_exit.h"
+#include "kv/engine/rocksdb/rocks_directory.h"
 #include "kv/engine/rocksdb/rocks_status.h"
 
 namespace decree::store {
@@ -73,6 +74,14 @@ rocksdb::IOStatus RocksFiles::NewSequentialFile(const std::string& path,
                                                 const rocksdb::FileOptions& options,
                                                 std::unique_ptr<rocksdb::FSSequentialFile>* file,
                                                 rocksdb::IODebugContext* debug) {
+  std::uint64_t bytes = 0;
+  if ((path.ends_with("/CURRENT") || path.ends_with("/IDENTITY")) &&
+      target()->GetFileSize(path, options.io_options, &bytes, debug).ok() &&
+      bytes > kMaxOneLineFileBytes) {
+    return rocksdb::IOStatus::Corruption(path + " has " + std::to_string(bytes) +
+                                         " bytes, above the limit of " +
+                                         std::to_string(kMaxOneLineFileBytes));
+  }
   return RetryableIfTransient(target()->NewSequentialFile(path, options, file, debug));
 }
 
@@ -143,7 +152,7 @@ rocksdb::IOStatus RocksFiles::LinkFile(const std::string& from, const std::strin
 rocksdb::IOStatus RocksFiles::DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
                                          rocksdb::IODebugContext* debug) {
   if (kept_links != nullptr && kept_links->contains(path)) return rocksdb::IOStatus::OK();
-  if (MayBeLiveManifest(*target(), path)) return rocksdb::IOStatus::OK();
+  if (MayBeLiveManifest(*this, path)) return rocksdb::IOStatus::OK();
   return target()->DeleteFile(path, options, debug);
 }
 

@@ -71,6 +71,11 @@ rocksdb::Status RocksSizing::LowerTrigger(int level0_tables) {
   return level0_tables < present ? ChangeTrigger(level0_tables, level0_tables) : rocksdb::Status();
 }
 
+rocksdb::Status RocksSizing::StoreOptions() {
+  const std::lock_guard lock(mutex_);
+  return ChangeTrigger(db_.GetOptions().level0_file_num_compaction_trigger, 0);
+}
+
 // Storing options blocks writes, so it waits until level 0 has enough tables for it to matter.
 rocksdb::Status RocksSizing::ChangeTrigger(int to, int min_tables) {
   rocksdb::ColumnFamilyMetaData tables;

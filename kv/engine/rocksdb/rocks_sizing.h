@@ -39,6 +39,7 @@ class RocksSizing {
   // errors are as for OnFlushed.
   rocksdb::Status RaiseTrigger(int level0_tables);
   rocksdb::Status LowerTrigger(int level0_tables);
+  rocksdb::Status StoreOptions();  // unchanged, in a new options file
 
  private:
   rocksdb::Status ChangeTrigger(int to, int min_tables);

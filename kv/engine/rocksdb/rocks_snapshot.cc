@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "kv/base/bug.h"
+#include "kv/engine/rocksdb/rocks_opening.h"
 #include "kv/engine/rocksdb/rocks_shared.h"
 #include "kv/engine/rocksdb/rocks_verify.h"
 #include "kv/fs/background_pool.h"
@@ -116,34 +117,51 @@ class RocksSnapshot : public SnapshotSource {
   mutable std::map<std::string, Progress> progress_;
 };
 
+rocksdb::Status CreateCheckpoint(RocksDatabase& database, const std::string& directory) {
+  rocksdb::Checkpoint* raw = nullptr;
+  rocksdb::Status status = rocksdb::Checkpoint::Create(&database.db(), &raw);
+  if (!status.ok()) return status;
+  const std::unique_ptr<rocksdb::Checkpoint> checkpoint(raw);
+  constexpr std::uint64_t kNoFlush = UINT64_MAX;
+  status = checkpoint->CreateCheckpoint(directory, kNoFlush);
+  if (status.ok() || !database.RepairOptionsFile()) return status;
+  return checkpoint->CreateCheckpoint(directory, kNoFlush);
+}
+
+Error CheckpointError(const RocksDatabase& database, const rocksdb::Status& status,
+                      const std::string& directory) {
+  const Error error = RocksError(status, directory);
+  if (error == Errc::kBusy) return error;
+  if (const Status whole = CheckManifest(database); !whole && whole.error() == Errc::kCorruption) {
+    database.use()->OnReadError(whole.error());
+    return whole.error();
+  }
+  // After failed changes, RocksDB 7.8 names a manifest that only its next change will create.
+  if (status.IsPathNotFound() && status.ToString().find("MANIFEST-") != std::string::npos)
+    return {Errc::kBusy, error.detail()};
+  if (error == Errc::kCorruption || IsFailedTableRead(status))
+    ReportSuspicion(*database.use(), error);
+  return error;
+}
+
 }  // namespace
 
-Result<std::shared_ptr<SnapshotSource>> FreezeRocks(rocksdb::DB& db, const std::string& directory,
-                                                    std::shared_ptr<Files> files,
-                                                    std::shared_ptr<BackgroundPool> removals,
-                                                    std::shared_ptr<RowsUse> use) {
-  rocksdb::Checkpoint* raw = nullptr;
-  if (const auto status = rocksdb::Checkpoint::Create(&db, &raw); !status.ok()) {
-    return RocksError(status, directory);
-  }
-  const std::unique_ptr<rocksdb::Checkpoint> checkpoint(raw);
+Result<std::shared_ptr<SnapshotSource>> FreezeRocks(RocksDatabase& database, Slot applied,
+                                                    const std::string& directory,
+                                                    std::shared_ptr<BackgroundPool> removals) {
   // Before the files are frozen: a table that is made in between has no checksum here, one that
   // goes is not among the files.
-  const Result<FileChecksums> sums = ChecksumsOf(db, directory);
+  const Result<FileChecksums> sums = ChecksumsOf(database.db(), directory);
   if (!sums) return sums.error();
-  auto snapshot =
-      std::make_shared<RocksSnapshot>(directory, std::move(files), std::move(removals), use);
-  constexpr std::uint64_t kNoFlush = UINT64_MAX;
-  if (const auto status = checkpoint->CreateCheckpoint(directory, kNoFlush); !status.ok()) {
-    // After failed changes, RocksDB 7.8 names a manifest that only its next change will create.
-    const bool early =
-        status.IsPathNotFound() && status.ToString().find("MANIFEST-") != std::string::npos;
-    const Error error = RocksError(status, directory);
-    if (!early && (error == Errc::kCorruption || IsFailedTableRead(status)))
-      ReportSuspicion(*use, error);
-    return early ? Error(Errc::kBusy, error.detail()) : error;
-  }
+  auto snapshot = std::make_shared<RocksSnapshot>(directory, database.files(), std::move(removals),
+                                                  database.use());
+  if (const auto status = CreateCheckpoint(database, directory); !status.ok())
+    return CheckpointError(database, status, directory);
   if (Status listed = snapshot->ListFiles(*sums); !listed) return listed.error();
+  if (Status whole = CheckCheckpoint(database, directory, applied); !whole) {
+    ReportSuspicion(*database.use(), whole.error());
+    return whole.error();
+  }
   return std::shared_ptr<SnapshotSource>(std::move(snapshot));
 }
 

@@ -9,22 +9,18 @@
 #include "kv/engine/rocksdb/rocks_checksum.h"
 #include "kv/fs/files.h"
 
-namespace rocksdb {
-class DB;
-}
-
 namespace decree::store {
 
 class BackgroundPool;
+class RocksDatabase;
 class RocksShared;
-class RowsUse;
 
-// Freezes what is flushed of the database into the directory, which must not exist. `use` hears
+// Freezes what is flushed of the database into the directory, which must not exist. kCorruption:
+// the copy lacks a live table, or ends below `applied`. The database's RowsUse hears of that, and
 // if a file is missing, cannot be read, or is read in order and does not match its checksum.
-Result<std::shared_ptr<SnapshotSource>> FreezeRocks(rocksdb::DB& db, const std::string& directory,
-                                                    std::shared_ptr<Files> files,
-                                                    std::shared_ptr<BackgroundPool> removals,
-                                                    std::shared_ptr<RowsUse> use);
+Result<std::shared_ptr<SnapshotSource>> FreezeRocks(RocksDatabase& database, Slot applied,
+                                                    const std::string& directory,
+                                                    std::shared_ptr<BackgroundPool> removals);
 
 // Whether the files of a directory open as rows and all their bytes are those that the manifest has
 // checksums of. `sums` holds what was computed as the bytes arrived; tables without one are read.

@@ -67,7 +67,14 @@ void DigestRunner::Start(const consensus::ChosenDecree& marked, const store::Mac
   }
   if (slot <= skip_through_) return;
   running_.push_back(std::make_shared<Job>(facts, std::move(pin), engine_.View()));
-  ReadPiece(running_.back());
+  // Reading the rows does not show that they would open again.
+  engine_.VerifyManifest(
+      context_.OnWorker([this, weak = std::weak_ptr(running_.back())](const Status& whole) {
+        const auto job = weak.lock();
+        if (!job) return;
+        // A manifest that keeps changing is left to the next comparison.
+        whole || whole.error() == Errc::kBusy ? ReadPiece(job) : OnPieceRead(job, whole.error());
+      }));
 }
 
 // Between pieces only running_ owns the job, so that its view cannot outlive the engine.

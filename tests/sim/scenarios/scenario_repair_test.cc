@@ -287,6 +287,30 @@ TEST_F(RepairScenarioTest, ABackupFindsTheDamage) {
   ExpectRepaired();
 }
 
+TEST_F(RepairScenarioTest, AnIdleLeaderWithACutManifestServesItsRowsUntilItIsRepaired) {
+  FormWithKeys(3, Storage::kFiles);
+  PutAll(leader_, "new");
+  ASSERT_TRUE(
+      cluster_->node(leader_).disk(0).DamageFiles(ShardId{0}, "MANIFEST", FileDamage::kShort));
+  for (int second = 0; second < 20; ++second) {
+    world_.RunFor(kSeconds);
+    ASSERT_EQ(cluster_->Get(leader_, "a").read.value, "new") << second;
+  }
+  PutAll(followers_[0], "newer");  // if the database was closed already, this finds the damage
+  ExpectRepairedInTime(leader_);
+  ExpectRepaired();
+}
+
+TEST_F(RepairScenarioTest, AComparisonFindsADamagedManifest) {
+  FormWithKeys(3, Storage::kFiles);
+  world_.RunFor(15 * kSeconds);
+  SimDisk& disk = cluster_->node(followers_[0]).disk(0);
+  ASSERT_TRUE(disk.DamageFiles(ShardId{0}, "MANIFEST", FileDamage::kShort));
+  EXPECT_THAT(Admin("POST", "shards/0:check"), HasSubstr("/MANIFEST-"));
+  ExpectRepairedInTime(followers_[0]);
+  ExpectRepaired();
+}
+
 TEST_F(RepairScenarioTest, TheOldRowsStayWhileTheOnlySourceIsBehind) {
   FormWithKeys(3, Storage::kFiles);
   cluster_->node(followers_[0]).Crash();

@@ -216,6 +216,7 @@ class WatchedEngine : public store::Engine {
     engine_->SetDamageListener(std::move(listener));
   }
   void Verify(Done done) override { engine_->Verify(std::move(done)); }
+  void VerifyManifest(const Done& done) override { engine_->VerifyManifest(done); }
   void Checkpoint(SnapshotDone done) override { engine_->Checkpoint(std::move(done)); }
   void RunInBackground(std::function<void()> job) override {
     engine_->RunInBackground(std::move(job));
@@ -401,18 +402,19 @@ class FileSimDisk : public SimDisk {
     works_ = false;
     fs_->Rot("/log/", SimFs::Where::kNotInLastWrite);
   }
-  bool DamageRows(Random& /*random*/) override {
-    if (fs_->Rot(".sst", SimFs::Where::kAnywhere).empty()) return false;
+  bool DamageRows(Random& random) override {
+    const char* const files = random.Chance(0.3) ? "/MANIFEST-" : ".sst";
+    if (fs_->Rot(files, SimFs::Where::kAnywhere).empty()) return false;
     works_ = false;
     return true;
   }
-  bool DamageFiles(ShardId shard, std::string_view suffix, FileDamage damage) override {
+  bool DamageFiles(ShardId shard, std::string_view part, FileDamage damage) override {
     bool any = false;
     const std::string rows = options_.path + "/rows";
     for (const std::string& replica : List(rows)) {
       if (!replica.starts_with(rows + "/" + ToString(shard) + "-")) continue;
       for (const std::string& file : List(replica)) {
-        if (file.ends_with(suffix) && DamageFile(file, damage)) any = true;
+        if (file.find(part) != std::string::npos && DamageFile(file, damage)) any = true;
       }
       fs_->SyncDirectory(replica);
     }

@@ -76,8 +76,8 @@ class SimDisk {
   // Only on a disk in memory.
   virtual bool DamageRow(ShardId /*shard*/, const std::string& /*row*/) { return false; }
   virtual bool HasDamagedRow(ShardId /*shard*/) const { return false; }
-  // Harms each such file of the shard. False: there is none, as on a disk in memory.
-  virtual bool DamageFiles(ShardId /*shard*/, std::string_view /*suffix*/, FileDamage /*damage*/) {
+  // Harms each file of the shard with `part` in its name. False: there is none, as in memory.
+  virtual bool DamageFiles(ShardId /*shard*/, std::string_view /*part*/, FileDamage /*damage*/) {
     return false;
   }
   virtual void SetFull(bool full) = 0;  // the reserve is used up too: nothing can grow
