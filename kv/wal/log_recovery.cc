@@ -133,14 +133,19 @@ Status OpenCurrent(LogSegments& segments, const SegmentHeader& header, const Seg
 
 }  // namespace
 
-Result<RecoveredLog> RecoverLog(LogSegments& segments, bool create) {
+Result<RecoveredLog> RecoverLog(LogSegments& segments, bool create, ControlRecord synced) {
   // A segment may have got its name just before the process was killed: see MakeDurable.
-  if (Status synced = segments.SyncNames(); !synced) return synced.error();
+  if (Status named = segments.SyncNames(); !named) return named.error();
   const Result<std::vector<std::uint64_t>> found = segments.List();
   if (!found) return found.error();
   if (found->empty() && create) return BeginEmpty(segments);
   if (found->empty()) {
-    return Error(Errc::kCorruption, segments.Path(1) + ": the log has no segments");
+    return Error(Errc::kCorruption, segments.Path(std::max<std::uint64_t>(synced.sequence, 1)) +
+                                        ": the log has no segments");
+  }
+  if (DECREE_BUG(LOST_LOG_END_ACCEPTED)) synced = {};
+  if (found->back() < synced.sequence) {
+    return Error(Errc::kCorruption, segments.Path(synced.sequence) + ": log segment is missing");
   }
   RecoveredLog log;
   const Result<SegmentBytes> newest = segments.Read(found->back());
@@ -170,6 +175,9 @@ Result<RecoveredLog> RecoverLog(LogSegments& segments, bool create) {
                                   : ReplaySegment(segments, segments.Read(sequence), false, &log);
     if (!scan) return scan.error();
     last = *scan;
+  }
+  if (EndsTooEarly(found->back(), last.end, synced)) {
+    return Damaged(segments, found->back(), last.end, "damaged or missing record");
   }
   const Status opened = OpenCurrent(segments, newest->header, last, &log);
   if (!opened) return opened.error();

@@ -5,7 +5,7 @@
 
 #include "kv/base/check.h"
 #include "kv/base/codec.h"
-#include "kv/base/unknown_format.h"
+#include "kv/wal/log_recovery.h"
 
 namespace decree::store {
 namespace {
@@ -48,12 +48,17 @@ bool EndsAt(const SegmentHeader& header, std::string_view bytes, std::uint64_t e
 
 }  // namespace
 
-SalvagedLog::SalvagedLog(const std::string& directory, std::shared_ptr<Files> files)
-    : directory_(directory), segments_(directory, kShortSegmentBytes, std::move(files)) {}
+SalvagedLog::SalvagedLog(const std::string& directory, std::shared_ptr<Files> files,
+                         ControlRecord synced)
+    : directory_(directory),
+      segments_(directory, kShortSegmentBytes, std::move(files)),
+      synced_(synced) {}
 
 Result<std::unique_ptr<SalvagedLog>> SalvagedLog::Read(const std::string& directory,
                                                        std::shared_ptr<Files> files) {
-  auto log = std::make_unique<SalvagedLog>(directory, std::move(files));
+  const Result<ControlRecord> synced = ControlFile::Read(*files, ControlPathOfLog(directory));
+  if (!synced) return synced.error();
+  auto log = std::make_unique<SalvagedLog>(directory, std::move(files), *synced);
   if (const Status read = log->ReadSegments(); !read) return read.error();
   return log;
 }
@@ -79,6 +84,9 @@ Status SalvagedLog::ReadSegments() {
   const Result<std::uint64_t> tail = FindTail();
   if (!tail) return tail.error();
   if (sequences_.empty() || sequences_.back() < *tail) NoteGap(*tail, "the log has no segments");
+  // The older segments then have an outdated tail, whose gaps must not take the blame.
+  const bool lacks_newest = !sequences_.empty() && sequences_.back() < synced_.sequence;
+  if (lacks_newest) NoteDamage(synced_.sequence, "log segment is missing");
   std::uint64_t expected = *tail;
   for (const std::uint64_t sequence : sequences_) {
     if (sequence < *tail) continue;
@@ -88,19 +96,25 @@ Status SalvagedLog::ReadSegments() {
     if (!segment) return segment.error();
     Replay(*segment, sequence == sequences_.back());
   }
+  if (lacks_newest) NoteGap(synced_.sequence, "log segment is missing");
   return {};
 }
 
 Result<SalvagedLog::Segment> SalvagedLog::ReadSegment(std::uint64_t sequence) const {
-  const std::string path = segments_.Path(sequence);
-  Result<std::string> bytes = ReadWholeFile(segments_.files(), path, UINT64_MAX);
+  // Four usual segments. What a longer file holds beyond that counts as a gap.
+  constexpr std::uint64_t kMaxBytesWithoutHeader = std::uint64_t{64} << 20;
+  const auto file = segments_.files().Open(segments_.Path(sequence), File::Mode::kRead);
+  if (!file) return file.error();
+  const Result<std::uint64_t> size = (*file)->Size();
+  if (!size) return size.error();
+  const Result<SegmentHeader> header = segments_.ReadHeader(**file, sequence);
+  if (!header && header.error() != Errc::kCorruption) return header.error();
+  const std::uint64_t limit = header ? header->bytes : kMaxBytesWithoutHeader;
+  Result<std::string> bytes = (*file)->ReadAt(0, static_cast<std::size_t>(std::min(*size, limit)));
   if (!bytes) return bytes.error();
-  const std::uint64_t format = FormatOfSegment(*bytes).value_or(kLogFormat);
-  if (format != kLogFormat) return UnknownFormat(path, format, kLogFormat);
-  const std::optional<SegmentHeader> header = DecodeSegmentHeader(*bytes);
-  if (header && header->sequence == sequence) return Segment{*header, true, *std::move(bytes)};
+  if (header) return Segment{*header, true, *size, *std::move(bytes)};
   const SegmentHeader guessed{.sequence = sequence, .salt = UncheckedSalt(*bytes)};
-  return Segment{guessed, false, *std::move(bytes)};
+  return Segment{guessed, false, *size, *std::move(bytes)};
 }
 
 // An earlier tail than the true one only adds obsolete records, and perhaps a gap.
@@ -126,8 +140,8 @@ void SalvagedLog::Replay(const Segment& segment, bool is_last) {
   const SegmentHeader& header = segment.header;
   if (!segment.has_header) {
     NoteDamage(header.sequence, "damaged header of a log segment");
-  } else if (header.bytes != segment.bytes.size()) {
-    NoteDamage(header.sequence, std::to_string(segment.bytes.size()) +
+  } else if (header.bytes != segment.file_bytes) {
+    NoteDamage(header.sequence, std::to_string(segment.file_bytes) +
                                     " bytes long, but its header specifies " +
                                     std::to_string(header.bytes));
   }
@@ -135,9 +149,10 @@ void SalvagedLog::Replay(const Segment& segment, bool is_last) {
   const auto note_gap = [&] {
     NoteGap(header.sequence, "damaged record at byte " + std::to_string(end));
   };
+  const auto may_end = [&] { return is_last && !EndsTooEarly(header.sequence, end, synced_); };
   while (const std::optional<LogRecord> record = FindRecord(header, segment.bytes, end)) {
     if (record->offset != end) {
-      if (is_last && IsTorn(header, segment.bytes, end)) break;
+      if (may_end() && IsTorn(header, segment.bytes, end)) break;
       note_gap();
     }
     if (!Take(*record)) note_gap();
@@ -145,7 +160,7 @@ void SalvagedLog::Replay(const Segment& segment, bool is_last) {
     end = record->offset + record->bytes;
   }
   const bool has_salt = segment.has_header || end != kSegmentHeaderBytes;
-  if (!is_last || !has_salt || !EndsAt(header, segment.bytes, end)) note_gap();
+  if (!may_end() || !has_salt || !EndsAt(header, segment.bytes, end)) note_gap();
 }
 
 bool SalvagedLog::Take(const LogRecord& record) {
@@ -225,7 +240,8 @@ std::string SalvagedLog::EncodeRecords(const SegmentHeader& header) {
 Status SalvagedLog::Rewrite(const std::map<ReplicaKey, Slot>& trims) {
   for (const auto& [key, slot] : trims) replicas_[key].Trim(slot);
   Files& files = segments_.files();
-  const std::uint64_t sequence = sequences_.empty() ? 1 : sequences_.back() + 1;
+  const std::uint64_t sequence =
+      std::max(sequences_.empty() ? 0 : sequences_.back(), synced_.sequence) + 1;
   SegmentHeader header{.sequence = sequence, .salt = files.RandomSeed(), .first = sequence};
   std::string bytes = EncodeRecords(header);
   if (sequence == 0 || bytes.size() > UINT32_MAX - kShortSegmentBytes) {

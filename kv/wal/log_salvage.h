@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "kv/fs/control_file.h"
 #include "kv/wal/log.h"
 #include "kv/wal/log_merge.h"
 #include "kv/wal/log_segments.h"
@@ -21,7 +22,7 @@ class SalvagedLog final : public Log {
   // Damage is a result. kImpossible: another version of Decree wrote a segment.
   static Result<std::unique_ptr<SalvagedLog>> Read(const std::string& directory,
                                                    std::shared_ptr<Files> files);
-  SalvagedLog(const std::string& directory, std::shared_ptr<Files> files);
+  SalvagedLog(const std::string& directory, std::shared_ptr<Files> files, ControlRecord synced);
 
   // Why FileLog refuses the directory.
   const std::optional<Error>& damage() const { return damage_; }
@@ -45,7 +46,8 @@ class SalvagedLog final : public Log {
   struct Segment {
     SegmentHeader header;  // guessed, unless `has_header`
     bool has_header = false;
-    std::string bytes;
+    std::uint64_t file_bytes = 0;
+    std::string bytes;  // at most as many as the header specifies
   };
 
   Status ReadSegments();
@@ -59,6 +61,7 @@ class SalvagedLog final : public Log {
 
   const std::string directory_;
   const LogSegments segments_;
+  const ControlRecord synced_;
   std::vector<std::uint64_t> sequences_;  // of all files, ascending
   std::map<ReplicaKey, LogMerge> replicas_;
   std::set<ReplicaKey> wrote_after_gap_;

@@ -64,20 +64,34 @@ Error LogSegments::DamagedHeader(std::uint64_t sequence) const {
   return Error(Errc::kCorruption, Path(sequence) + ": damaged header of a log segment");
 }
 
-Result<SegmentBytes> LogSegments::Read(std::uint64_t sequence) const {
-  Result<std::string> bytes = ReadWholeFile(*files_, Path(sequence), UINT64_MAX);
+Result<SegmentHeader> LogSegments::ReadHeader(const File& file, std::uint64_t sequence) const {
+  const Result<std::string> bytes = file.ReadAt(0, kSegmentHeaderBytes);
   if (!bytes) return bytes.error();
   const std::uint64_t format = FormatOfSegment(*bytes).value_or(kLogFormat);
   if (format != kLogFormat) return UnknownFormat(Path(sequence), format, kLogFormat);
   const std::optional<SegmentHeader> header = DecodeSegmentHeader(*bytes);
-  if (!header || header->sequence != sequence) {
+  // Records hold their offsets in 32 bits.
+  if (!header || header->sequence != sequence || header->bytes > UINT32_MAX) {
     return DamagedHeader(sequence);
   }
-  if (header->bytes != bytes->size()) {
-    return Error(Errc::kCorruption, Path(sequence) + ": " + std::to_string(bytes->size()) +
+  return *header;
+}
+
+Result<SegmentBytes> LogSegments::Read(std::uint64_t sequence) const {
+  const auto file = files_->Open(Path(sequence), File::Mode::kRead);
+  if (!file) return file.error();
+  const Result<SegmentHeader> header = ReadHeader(**file, sequence);
+  if (!header) return header.error();
+  const Result<std::uint64_t> size = (*file)->Size();
+  if (!size) return size.error();
+  if (header->bytes != *size) {
+    return Error(Errc::kCorruption, Path(sequence) + ": " + std::to_string(*size) +
                                         " bytes long, but its header specifies " +
                                         std::to_string(header->bytes));
   }
+  Result<std::string> bytes = (*file)->ReadAt(0, static_cast<std::size_t>(*size));
+  if (!bytes) return bytes.error();
+  if (bytes->size() < kSegmentHeaderBytes) return DamagedHeader(sequence);
   return SegmentBytes{*header, *std::move(bytes)};
 }
 
@@ -106,8 +120,9 @@ Result<OpenSegment> LogSegments::Recycle(const SegmentHeader& header) {
   SOMETIMES(log_segment_recycled);
   const std::uint64_t spare = spares_.back();
   const auto opened = files_->Open(Path(spare), File::Mode::kReadWrite);
-  if (!opened) return opened.error();
+  if (!opened && MayExist(*files_, Path(spare))) return opened.error();
   spares_.pop_back();
+  if (!opened) return Create(header);
   const Result<std::uint64_t> size = (*opened)->Size();
   if (!size || *size != header.bytes) {
     Unneeded(Path(spare));  // made with another segment size
@@ -120,7 +135,7 @@ Result<OpenSegment> LogSegments::Recycle(const SegmentHeader& header) {
 
 Result<OpenSegment> LogSegments::Create(const SegmentHeader& header) {
   Prepared prepared = std::exchange(prepared_, {});
-  if (!prepared.file || header.bytes != segment_bytes_) {
+  if (!prepared.file || header.bytes != segment_bytes_ || !Reopen(prepared)) {
     auto fresh = files_->Open(PreparedPath(), File::Mode::kCreate);
     if (!fresh) return fresh.error();
     prepared = {*std::move(fresh), 0};
@@ -132,6 +147,16 @@ Result<OpenSegment> LogSegments::Create(const SegmentHeader& header) {
   }
   if (Status written = WriteHeader(*prepared.file, header); !written) return written.error();
   return Name(PreparedPath(), header);
+}
+
+// The file may have been removed, cut or replaced since it was filled, and the segment will be
+// whatever has its name.
+bool LogSegments::Reopen(Prepared& prepared) const {
+  auto named = files_->Open(PreparedPath(), File::Mode::kReadWrite);
+  const Result<std::uint64_t> size = named ? (*named)->Size() : named.error();
+  if (!size || *size != prepared.filled) return false;
+  prepared.file = *std::move(named);
+  return true;
 }
 
 // In steps, which the disk writes while the log goes on: 16 MiB at once held up all writes for 50
@@ -190,10 +215,8 @@ Status RecordReader::Use(std::uint64_t sequence) {
   header_ = SegmentHeader();
   auto file = segments_.files().Open(segments_.Path(sequence), File::Mode::kRead);
   if (!file) return file.error();
-  const Result<std::string> head = (*file)->ReadAt(0, kSegmentHeaderBytes);
-  if (!head) return head.error();
-  const std::optional<SegmentHeader> header = DecodeSegmentHeader(*head);
-  if (!header || header->sequence != sequence) return segments_.DamagedHeader(sequence);
+  const Result<SegmentHeader> header = segments_.ReadHeader(**file, sequence);
+  if (!header) return header.error();
   header_ = *header;
   file_ = *std::move(file);
   return {};

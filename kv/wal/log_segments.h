@@ -19,6 +19,10 @@ namespace decree::store {
 // Each segment is filled with zeros once, and read at every start. A short one keeps both cheap.
 inline constexpr std::uint64_t kShortSegmentBytes = std::uint64_t{1} << 20;
 
+// The log's control file holds a segment's sequence and the offset up to which it was synced. It
+// lies beside the directory, so that an older copy of that does not include it.
+inline std::string ControlPathOfLog(const std::string& directory) { return directory + ".control"; }
+
 struct OpenSegment {
   SegmentHeader header;
   std::unique_ptr<File> file;
@@ -65,6 +69,8 @@ class LogSegments {
   void LimitSpares(std::size_t keep);
   std::string Path(std::uint64_t sequence) const;
   Error DamagedHeader(std::uint64_t sequence) const;
+  // Errors as for Read, but the length is not checked.
+  Result<SegmentHeader> ReadHeader(const File& file, std::uint64_t sequence) const;
   Files& files() const { return *files_; }
 
  private:
@@ -78,6 +84,7 @@ class LogSegments {
     std::unique_ptr<File> file;  // null: none, or it failed
     std::uint64_t filled = 0;
   };
+  bool Reopen(Prepared& prepared) const;
 
   const std::string directory_;
   std::uint64_t segment_bytes_;

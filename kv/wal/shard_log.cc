@@ -45,21 +45,32 @@ Result<std::unique_ptr<FileLog>> FileLog::Open(FileLogOptions options) {
   if (Status made = options.files->MakeDirectory(options.directory); !made) return made.error();
   auto segments =
       std::make_unique<LogSegments>(options.directory, options.segment_bytes, options.files);
-  Result<RecoveredLog> recovered = RecoverLog(*segments, options.create);
+  const std::string& control_path = options.control_path;
+  const Result<ControlRecord> synced =
+      control_path.empty() ? ControlRecord() : ControlFile::Read(*options.files, control_path);
+  if (!synced) return synced.error();
+  Result<RecoveredLog> recovered = RecoverLog(*segments, options.create, *synced);
   if (!recovered) return recovered.error();
-  return std::unique_ptr<FileLog>(
-      new FileLog(std::move(options), std::move(segments), *std::move(recovered)));
+  Result<ControlFile> control = control_path.empty()
+                                    ? ControlFile()
+                                    : ControlFile::Open(*options.files, control_path,
+                                                        {recovered->live.back(), recovered->end});
+  if (!control) return control.error();
+  return std::unique_ptr<FileLog>(new FileLog(std::move(options), std::move(segments),
+                                              *std::move(recovered), *std::move(control)));
 }
 
 FileLog::FileLog(FileLogOptions options, std::unique_ptr<LogSegments> segments,
-                 RecoveredLog recovered)
+                 RecoveredLog recovered, ControlFile control)
     : options_(std::move(options)),
       goal_segments_(std::max<std::uint64_t>(2, options_.goal_bytes / options_.segment_bytes)),
       segments_(std::move(segments)),
       book_(std::move(recovered.book)),
       live_(std::move(recovered.live)),
+      synced_{live_.back(), recovered.end},
       appender_(*segments_, std::move(recovered.current), recovered.end,
                 [this](const Error& error) { return WaitAfter(error); }),
+      control_(std::move(control)),
       first_(recovered.first),
       sizes_(std::move(recovered.sizes)),
       self_(std::make_shared<Self>()) {
@@ -193,7 +204,8 @@ void FileLog::Count(DiskCounts& counts) {
 // ---- recovery of one replica ----
 
 Result<FileLog::Places> FileLog::FindPlaces(ReplicaKey key,
-                                            const std::vector<std::uint64_t>& segments) {
+                                            const std::vector<std::uint64_t>& segments,
+                                            ControlRecord synced) {
   Places places;
   for (const std::uint64_t sequence : segments) {
     SOMETIMES(log_records_found_by_reading);
@@ -207,6 +219,10 @@ Result<FileLog::Places> FileLog::FindPlaces(ReplicaKey key,
     };
     const auto scan = ScanSegment(segment->header, segment->bytes, note);
     if (!scan) return scan.error();
+    if (sequence < synced.sequence ? !scan->complete : EndsTooEarly(sequence, scan->end, synced)) {
+      return Error(Errc::kCorruption, segments_->Path(sequence) + ": damaged record at byte " +
+                                          std::to_string(scan->end));
+    }
   }
   return places;
 }
@@ -231,6 +247,7 @@ Result<consensus::Recovered> FileLog::Recover(ReplicaKey key) {
   Slot trimmed;
   std::optional<Places> known;
   std::vector<std::uint64_t> segments;
+  ControlRecord synced;
   {
     const std::lock_guard lock(state_mutex_);
     if (failed_) return *failed_;
@@ -239,9 +256,10 @@ Result<consensus::Recovered> FileLog::Recover(ReplicaKey key) {
     trimmed = book_.TrimmedTo(key);
     if (const Places* remembered = book_.PlacesOf(key)) known = *remembered;
     segments = book_.SegmentsOf(key);
+    synced = synced_;
   }
   const Result<Places> places =
-      known ? Result<Places>(*std::move(known)) : FindPlaces(key, segments);
+      known ? Result<Places>(*std::move(known)) : FindPlaces(key, segments, synced);
   if (!places) return places.error();
   RecordReader reader(*segments_);
   for (const LogPlace& place : *places) {
@@ -421,12 +439,24 @@ void FileLog::Publish(const Item* items, const Places& places) {
     const std::lock_guard lock(state_mutex_);
     for (std::size_t i = 0; i < places.size(); ++i) Note(items[i], places[i]);
   }
+  RecordSynced();
   for (std::size_t i = 0; i < places.size(); ++i) {
     if (items[i].done) items[i].done(Status());
   }
 }
 
+// Before any report, so that the control file of a killed process covers all that it has reported.
+// A second sync for each write would halve the speed, so a power loss keeps only the segment.
+void FileLog::RecordSynced() {
+  const bool is_new_segment = synced_.sequence != control_.record().sequence;
+  control_.Write(synced_);
+  if (const Status synced = is_new_segment ? control_.Sync() : Status(); !synced) {
+    Fail(synced.error());
+  }
+}
+
 void FileLog::Note(const Item& item, const LogPlace& place) {
+  synced_ = {place.segment, place.offset + (item.type == LogRecordType::kMark ? 0 : place.bytes)};
   logged_bytes_ += place.bytes;
   if (place.segment != live_.back()) {
     live_.push_back(place.segment);

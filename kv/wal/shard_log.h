@@ -30,6 +30,7 @@ namespace decree::store {
 
 struct FileLogOptions {
   std::string directory;
+  std::string control_path;  // empty: it has no control file, and cannot tell that its end is lost
   bool create = true;  // an empty directory becomes a log; else it is kCorruption
   std::uint64_t segment_bytes = std::uint64_t{16} << 20;
   std::uint64_t goal_bytes = std::uint64_t{256} << 20;
@@ -81,11 +82,13 @@ class FileLog : public Log {
   using Items = std::vector<Item>;
   using Places = std::vector<LogPlace>;
 
-  FileLog(FileLogOptions options, std::unique_ptr<LogSegments> segments, RecoveredLog recovered);
+  FileLog(FileLogOptions options, std::unique_ptr<LogSegments> segments, RecoveredLog recovered,
+          ControlFile control);
 
   void Enqueue(Item item, bool wake);
   void WakeWriter(bool first);
-  Result<Places> FindPlaces(ReplicaKey key, const std::vector<std::uint64_t>& segments);
+  Result<Places> FindPlaces(ReplicaKey key, const std::vector<std::uint64_t>& segments,
+                            ControlRecord synced);
   Result<consensus::Persist> ReadRecord(RecordReader& reader, const LogPlace& place);
 
   // The writer: a thread of the log, or who appended, in spare time; or the task in their place.
@@ -103,6 +106,7 @@ class FileLog : public Log {
   Result<LogPlace> Write(const Item& item);
   void Publish(const Item* items, const Places& places);
   void Note(const Item& item, const LogPlace& place);
+  void RecordSynced();
   void Fail(const Error& error);
   void FailUntilRestart(const Error& error);
   bool MayPass(const Error& error) const;
@@ -155,6 +159,7 @@ class FileLog : public Log {
   std::mutex state_mutex_;
   LogBook book_;
   std::deque<std::uint64_t> live_;
+  ControlRecord synced_;  // the end of the last record that must not be lost
   std::optional<Error> failed_;
   Histogram syncs_;
   std::atomic<std::chrono::steady_clock::time_point> sync_began_;  // the epoch: none runs
@@ -162,6 +167,7 @@ class FileLog : public Log {
 
   // The writer's own.
   LogAppender appender_;
+  ControlFile control_;
   std::uint64_t first_;
   std::deque<std::uint64_t> sizes_;  // of the segments from first_ on
   bool in_spare_time_ = false;       // the writer is a worker, which must not wait

@@ -163,6 +163,7 @@ std::shared_ptr<RocksShared> MakeShared(const FileDiskOptions& options, const Pa
 Status OpenLog(const FileDiskOptions& options, bool create, Parts* parts) {
   FileLogOptions log_options;
   log_options.directory = options.path + "/log";
+  log_options.control_path = ControlPathOfLog(log_options.directory);
   log_options.create = create;
   log_options.segment_bytes = options.segment_bytes;
   log_options.goal_bytes = options.log_goal_bytes;

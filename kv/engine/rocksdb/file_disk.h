@@ -6,6 +6,7 @@
 //   DIR/RESERVE         allocated space for when the disk is full
 //   DIR/log/            segments (docs/internals/storage-formats.md)
 //   DIR/meta/           facts (RocksDB, synced)
+//   DIR/*.control       how far log/ and meta/ were synced
 //   DIR/rows/S-R/       rows of shard S, replica R (RocksDB, WAL off)
 //   DIR/staging/        emptied at start-up
 #pragma once

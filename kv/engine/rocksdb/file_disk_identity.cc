@@ -55,12 +55,12 @@ Result<DiskIdentity> Parse(Files& files, const std::string& path) {
 }
 
 // What file systems, file managers, version control and backup tools put into an empty directory,
-// and what Decree itself writes before the identity.
+// and the files of Decree that hold no data.
 bool IsHarmless(std::string_view name) {
   constexpr std::string_view kHarmless[] = {
       "lost+found",   ".snapshot", ".snapshots",       ".zfs",   ".DS_Store",    "Thumbs.db",
       "desktop.ini",  ".gitkeep",  ".gitignore",       ".keep",  ".placeholder", ".nobackup",
-      "CACHEDIR.TAG", "LOCK",      "IDENTITY.new.tmp", "RESERVE"};
+      "CACHEDIR.TAG", "LOCK",      "IDENTITY.new.tmp", "RESERVE", "log.control",  "meta.control"};
   return std::ranges::find(kHarmless, name) != std::end(kHarmless);
 }
 

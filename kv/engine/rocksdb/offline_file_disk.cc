@@ -1,8 +1,5 @@
 #include "kv/engine/rocksdb/offline_file_disk.h"
 
-#include <rocksdb/db.h>
-#include <rocksdb/iterator.h>
-
 #include <algorithm>
 #include <map>
 #include <utility>
@@ -173,10 +170,10 @@ class OfflineFileDisk final : public OfflineDisk {
   const std::shared_ptr<RocksShared> shared_ = MakeOfflineShared(files_);
   const EnginePools pools_{std::make_shared<BackgroundPool>(1)};
   FileDiskRows rows_{path_, OpenFileLimit() / 2, shared_, pools_, files_};
-  std::map<std::string, std::string, std::less<>> meta_;
+  FactMap meta_;
   std::optional<Error> meta_damage_;
-  bool meta_was_read_ = false;
-  bool had_rows_ = false;  // the directory rows/
+  bool meta_is_whole_ = false;  // apart from its CURRENT file
+  bool had_rows_ = false;       // the directory rows/
   bool rows_prepared_ = false;
   std::string kept_path_;
   std::vector<std::string> earlier_kept_;
@@ -234,17 +231,11 @@ Status OfflineFileDisk::ReadMeta() {
   if (*directory == meta_path_ && std::ranges::count(*names, "CURRENT") == 0) {
     return Error(Errc::kCorruption, meta_path_ + "/CURRENT is missing");
   }
-  std::unique_ptr<rocksdb::DB> db;
-  const auto opened = OpenRocks(shared_->FactOptions(), *directory, RocksAccess::kReadOnly, &db);
-  if (!opened.ok()) return RocksError(opened, meta_path_);
-  const std::unique_ptr<rocksdb::Iterator> it(db->NewIterator(IteratorOptions()));
-  decltype(meta_) records;
-  for (it->SeekToFirst(); it->Valid(); it->Next()) {
-    records.emplace(it->key().ToString(), it->value().ToString());
-  }
-  if (!it->status().ok()) return RocksError(it->status(), meta_path_);
-  meta_ = std::move(records);
-  meta_was_read_ = true;
+  Result<StoredFacts> stored = ReadStoredFacts(meta_path_, *directory, *shared_);
+  if (!stored) return stored.error();
+  meta_ = std::move(stored->facts);
+  meta_is_whole_ = !stored->loss;
+  if (stored->loss) meta_damage_ = stored->loss;
   return {};
 }
 
@@ -351,7 +342,7 @@ Status OfflineFileDisk::WriteMeta(const std::string& directory, bool create) {
 }
 
 Status OfflineFileDisk::SaveMeta() {
-  if (!meta_was_read_) return ReplaceMeta();
+  if (!meta_is_whole_) return ReplaceMeta();
   const Status corrected = CorrectCurrentIn(meta_path_);
   return corrected ? WriteMeta(meta_path_, /*create=*/false) : corrected;
 }
@@ -366,6 +357,9 @@ Status OfflineFileDisk::ReplaceMeta() {
   if (status && MayExist(*files_, meta_path_)) {
     status = files_->Rename(meta_path_, *discarded + "/meta");
   }
+  // The new database counts its writes from the beginning.
+  if (status) status = files_->Rename(ControlPathOfFacts(*staged), ControlPathOfFacts(meta_path_));
+  if (status) status = files_->SyncDirectory(path_);
   if (status) status = files_->Rename(*staged, meta_path_);
   return status ? files_->SyncDirectory(path_) : status;
 }
