@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <string>
 #include <utility>
 
 #include "kv/api/rpc.h"
@@ -21,18 +22,20 @@ class ShardTable {
   using Visitor = std::function<void(Part&)>;
 
   ShardTable(std::function<std::shared_ptr<Part>(ShardId)> find,
-             std::function<void(std::size_t, const Visitor&)> for_each)
-      : find_(std::move(find)), for_each_(std::move(for_each)) {}
+             std::function<void(std::size_t, const Visitor&)> for_each,
+             std::function<std::string(ShardId)> why_absent)
+      : find_(std::move(find)),
+        for_each_(std::move(for_each)),
+        why_absent_(std::move(why_absent)) {}
 
   // Null: the node has no such replica. Of two, it is the one that leads, or else the older.
   std::shared_ptr<Part> Find(ShardId shard) const { return find_(shard); }
 
   // The same for a request that assumes this depth. Null: the request was answered.
-  std::shared_ptr<Part> FindFor(ShardAtDepth shard, const RpcReply& reply,
-                                const char* if_absent = "") const {
+  std::shared_ptr<Part> FindFor(ShardAtDepth shard, const RpcReply& reply) const {
     std::shared_ptr<Part> part = find_(shard.id);
     if (!part) {
-      reply({Errc::kStaleMap, if_absent});
+      reply({Errc::kStaleMap, why_absent_(shard.id)});
     } else if (auto refusal = part->context().CheckDepth(shard.depth)) {
       reply(*std::move(refusal));
       return nullptr;
@@ -46,6 +49,7 @@ class ShardTable {
  private:
   std::function<std::shared_ptr<Part>(ShardId)> find_;
   std::function<void(std::size_t, const Visitor&)> for_each_;
+  std::function<std::string(ShardId)> why_absent_;
 };
 
 }  // namespace decree::node

@@ -43,7 +43,7 @@ void ReplicaManager::OpenAll(const Done& refuse_start, const Task& done) {
   const auto missing = std::make_shared<std::size_t>(all.size());
   for (const Resident& resident : all) {
     store::Disk* disk = &resident.catalog->disk();
-    Open(resident, nullptr, nullptr, [=, this](const Status& opened) {
+    Open(resident, nullptr, [=, this](const Status& opened) {
       if (!opened && !node_->stopping) {
         const bool mistake = opened.error() == Errc::kBusy || opened.error() == Errc::kImpossible;
         mistake ? refuse_start(opened) : catalogs_.Fail(*disk, opened.error());
@@ -54,24 +54,30 @@ void ReplicaManager::OpenAll(const Done& refuse_start, const Task& done) {
   if (all.empty()) done();
 }
 
-// On the shard's worker; a host that is open stays as it is. A stale replica stays closed.
-void ReplicaManager::Open(const Resident& resident, std::shared_ptr<SpacePromise> room,
-                          std::shared_ptr<store::Staging> received, Done done) {
-  if (restores_.IsStale(node_->node(), resident.shell.key)) return done({});
-  Worker& worker = node_->WorkerOf(resident.shell.key.shard);
-  store::Disk* disk = &resident.catalog->disk();
-  opening_.insert(resident.shell.key);
-  auto opened = [this, key = resident.shell.key, done = std::move(done)](const Status& status) {
+// A host that is open stays as it is.
+void ReplicaManager::Open(const Resident& resident, std::shared_ptr<SpacePromise> room, Done done) {
+  Open({.disk = &resident.catalog->disk(),
+        .key = resident.shell.key,
+        .genesis = resident.shell.genesis,
+        .room = std::move(room),
+        .done = std::move(done)});
+}
+
+// On the shard's worker. A stale replica stays closed.
+void ReplicaManager::Open(ReplicaTable::Opening opening) {
+  const ReplicaKey key = opening.key;
+  if (restores_.IsStale(node_->node(), key)) return opening.done({});
+  opening_.insert(key);
+  opening.done = [this, key, done = std::move(opening.done)](const Status& status) {
     node_->control_executor().Post([this, key, done, status] {
       opening_.erase(opening_.find(key));
       if (restores_.IsStale(node_->node(), key)) Suspend(key);
       done(status);
     });
   };
-  worker.executor().Post([&worker, disk, shell = resident.shell, room = std::move(room),
-                          received = std::move(received), opened = std::move(opened)]() mutable {
-    worker.replicas().Open(*disk, shell.key, shell.genesis, std::move(room), std::move(received),
-                           std::move(opened));
+  Worker& worker = node_->WorkerOf(key.shard);
+  worker.executor().Post([&worker, opening = std::move(opening)]() mutable {
+    worker.replicas().Open(std::move(opening));
   });
 }
 
@@ -83,7 +89,7 @@ void ReplicaManager::Suspend(ReplicaKey key) {
 void ReplicaManager::Resume(ReplicaKey key) {
   for (Catalog* catalog : catalogs_.Working()) {
     const Result<std::optional<ReplicaShell>> shell = catalog->LoadShell(key);
-    if (shell && *shell && !(*shell)->removed) StartAgain(catalog->disk(), key, nullptr);
+    if (shell && *shell && !(*shell)->removed) Reopen(catalog->disk(), key, nullptr);
   }
 }
 
@@ -109,7 +115,7 @@ void ReplicaManager::Create(const CreateReplica& create, RpcReply&& reply) {
 
 void ReplicaManager::OnCreated(const Resident& resident, std::shared_ptr<SpacePromise> room,
                                RpcReply reply) {
-  Open(resident, std::move(room), nullptr,
+  Open(resident, std::move(room),
        [this, disk = &resident.catalog->disk(), reply = std::move(reply)](const Status& opened) {
          const bool damaged = !opened && opened.error() == Errc::kCorruption;
          if (damaged && !node_->stopping) catalogs_.Fail(*disk, opened.error());
@@ -218,7 +224,7 @@ void ReplicaManager::ReopenLater(store::Disk& disk, ReplicaKey key, const Error&
   node_->Log(LogLevel::kWarn,
              "replica " + ToString(key) + " stopped and will be reopened: " + error.ToString());
   if (!resting_.insert_or_assign(key, error).second) return;  // it is tried again in any case
-  node_->RunAfter(kReopenPause, [this, &disk, key] { StartAgain(disk, key, nullptr); });
+  node_->RunAfter(kReopenPause, [this, &disk, key] { Reopen(disk, key, nullptr); });
 }
 
 // What consensus knows of itself comes from the log, as after a crash; so nothing but the rows has
@@ -226,28 +232,12 @@ void ReplicaManager::ReopenLater(store::Disk& disk, ReplicaKey key, const Error&
 void ReplicaManager::ReplaceRows(store::Disk& disk, ReplicaKey key,
                                  std::shared_ptr<store::Staging> received) {
   restores_.OnRowsReplaced(key);
-  opening_.insert(key);
-  StartAgain(disk, key, std::move(received));
-}
-
-// Behind every record that its former life has queued, so that the next one reads them all.
-void ReplicaManager::StartAgain(store::Disk& disk, ReplicaKey key,
-                                std::shared_ptr<store::Staging> received) {
-  if (node_->stopping) return;
-  Executor& control = node_->control_executor();
-  auto flushed = [this, &control, &disk, key,
-                  received = std::move(received)](const Status& status) {
-    control.Post([this, &disk, key, received, status] {
-      resting_.erase(key);
-      status ? Reopen(disk, key, received) : catalogs_.Fail(disk, status.error());
-      if (received) opening_.erase(opening_.find(key));  // from here on it stands for itself
-    });
-  };
-  disk.log().Append(key, {}, std::move(flushed));
+  Reopen(disk, key, std::move(received));
 }
 
 void ReplicaManager::Reopen(store::Disk& disk, ReplicaKey key,
                             std::shared_ptr<store::Staging> received) {
+  resting_.erase(key);
   const std::vector<Catalog*> working = catalogs_.Working();
   const auto home = std::find_if(working.begin(), working.end(),
                                  [&](Catalog* catalog) { return &catalog->disk() == &disk; });
@@ -257,8 +247,6 @@ void ReplicaManager::Reopen(store::Disk& disk, ReplicaKey key,
   if (!*shell || (*shell)->removed) return;
   // It must not open after its burial, but the burial may still fail.
   if (catalogs_.Changing(key)) return ReopenLater(disk, key, BeingChanged());
-  Worker& worker = node_->WorkerOf(key.shard);
-  worker.executor().Post([&worker, key] { worker.replicas().CloseHost(key); });
   auto done = [this, &disk, key](const Status& opened) {
     if (opened || node_->stopping) return;
     const Errc code = opened.error().code();
@@ -267,7 +255,12 @@ void ReplicaManager::Reopen(store::Disk& disk, ReplicaKey key,
                        code == Errc::kConflict || code == Errc::kNoSpace;
     later ? ReopenLater(disk, key, opened.error()) : catalogs_.Fail(disk, opened.error());
   };
-  Open({*home, **shell}, nullptr, std::move(received), std::move(done));
+  Open({.disk = &disk,
+        .key = key,
+        .genesis = (*shell)->genesis,
+        .restarts = true,
+        .received = std::move(received),
+        .done = std::move(done)});
 }
 
 }  // namespace decree::node

@@ -39,14 +39,13 @@ class ReplicaManager {
   bool Changing(ReplicaKey key) const {
     return !started_ || opening_.contains(key) || catalogs_.Changing(key);
   }
-  void Open(const Resident& resident, std::shared_ptr<SpacePromise> room,
-            std::shared_ptr<store::Staging> received, Done done);
+  void Open(const Resident& resident, std::shared_ptr<SpacePromise> room, Done done);
+  void Open(ReplicaTable::Opening opening);
   void OnCreated(const Resident& resident, std::shared_ptr<SpacePromise> room, RpcReply reply);
   void OnBuried(const DestroyReplica& destroy, Catalog* home, RpcReply reply);
   void EraseData(Catalog& catalog, const DestroyReplica& destroy, Done done);
   void EraseLater(Catalog& catalog, const DestroyReplica& destroy, const Error& why);
   void ReopenLater(store::Disk& disk, ReplicaKey key, const Error& error);
-  void StartAgain(store::Disk& disk, ReplicaKey key, std::shared_ptr<store::Staging> received);
   void Reopen(store::Disk& disk, ReplicaKey key, std::shared_ptr<store::Staging> received);
 
   ControlContext* node_;

@@ -67,8 +67,7 @@ class ReadSnapshotParticipant::Round : public std::enable_shared_from_this<Round
           [self, index, answer = AnswerOf(response)] { self->OnAnswer(index, answer); });
     };
     const StepTarget& target = step_.shards[index];
-    const auto found =
-        pinners_.FindFor({target.shard, target.depth}, reply, "the node has no replica of it");
+    const auto found = pinners_.FindFor({target.shard, target.depth}, reply);
     if (!found) return;
     ViewPinner& pinner = *found;
     ViewPinner::Then then = [self = shared_from_this(), &pinner](RpcReply&& to) {

@@ -1,6 +1,7 @@
 // What a repair needs from the worker and the node of its replica.
 #pragma once
 
+#include <functional>
 #include <memory>
 
 #include "kv/engine/disk.h"
@@ -15,6 +16,10 @@ class HostTable {
   virtual std::shared_ptr<ReplicaHost> FindHost(ReplicaKey key) const = 0;
   // Closes the replica and ends its read snapshots. Its repair goes on.
   virtual void CloseHost(ReplicaKey key) = 0;
+  // The same, and then waits until the disk's log holds every record that the replica has queued.
+  // Only after that may the log be read. `done` runs on the worker, perhaps at once.
+  virtual void CloseAndFlush(store::Disk& disk, ReplicaKey key,
+                             std::function<void(const Status&)> done) = 0;
 
  protected:
   ~HostTable() = default;

@@ -60,7 +60,7 @@ void RepairService::OnOpened(ReplicaKey key, bool replaced) {
   if (found == repairs_.end()) return;
   if (!replaced) {
     if (const auto host = hosts_.FindHost(key)) host->damage().MarkDamaged();
-    OnOpening(key, nullptr);  // two openings may overlap
+    OnOpening(key, nullptr);  // the damage may have been reported during this opening
     return CarryOut(found->second, found->second.controller.OnOpened());
   }
   SOMETIMES(replica_repaired_in_place);
@@ -79,6 +79,11 @@ void RepairService::CancelAll(const store::Disk* disk) {
 const Error* RepairService::DamageOf(ReplicaKey key) const {
   const auto found = repairs_.find(key);
   return found == repairs_.end() ? nullptr : &found->second.controller.damage();
+}
+
+const Error* RepairService::DamageOf(ShardId shard) const {
+  const auto first = repairs_.lower_bound({shard, ReplicaId{}});
+  return first != repairs_.end() && first->first.shard == shard ? DamageOf(first->first) : nullptr;
 }
 
 std::vector<rebalance::DamagedReplica> RepairService::Describe() const {
@@ -188,9 +193,7 @@ void RepairService::Poll(Repair& repair) {
   on_answer();
 }
 
-// The empty record follows all that the closed replica has queued.
 void RepairService::ReadLog(Repair& repair) {
-  DECREE_CHECK(!hosts_.FindHost(repair.key));
   Executor* const executor = &env_.executor();
   const auto on_read = repair.scope.Guard([this, &repair](const Result<Slot>& lowest) {
     CarryOut(repair, repair.controller.OnLogRead(lowest));
@@ -206,9 +209,7 @@ void RepairService::ReadLog(Repair& repair) {
     if (status) return repair.disk.RunInBackground(read);
     CarryOut(repair, repair.controller.OnLogRead(status.error()));
   });
-  repair.disk.log().Append(repair.key, {}, [executor, on_flushed](const Status& status) {
-    executor->Post([done = on_flushed, status]() mutable { done(status); });
-  });
+  hosts_.CloseAndFlush(repair.disk, repair.key, on_flushed);
 }
 
 void RepairService::Transfer(Repair& repair, const RepairAction::Source& source) {

@@ -32,6 +32,7 @@ class RepairService {
   void CancelAll(const store::Disk* disk = nullptr);  // null: on every disk
 
   const Error* DamageOf(ReplicaKey key) const;  // null: it is not damaged
+  const Error* DamageOf(ShardId shard) const;   // of any of its replicas
   std::vector<rebalance::DamagedReplica> Describe() const;
 
  private:

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/base/bug.h"
 #include "kv/base/check.h"
+#include "kv/base/mark.h"
 #include "kv/engine/failed_read.h"
 
 namespace decree::node {
@@ -37,37 +39,62 @@ ReplicaTable::ReplicaTable(WorkerEnv& env, WorkerListener& listener, CheckpointS
 
 // ---- opening ----
 
-void ReplicaTable::Open(store::Disk& disk, ReplicaKey key, const consensus::Config& genesis,
-                        std::shared_ptr<SpacePromise> room,
-                        std::shared_ptr<store::Staging> received,
-                        std::function<void(Status)> done) {
-  if (entries_.contains(key)) return done({});
-  if (!repairs_.OnOpening(key, received)) received.reset();
-  // The disk would refuse while the former rows are open, and the received ones would be lost.
-  const auto is_former = [key](const Closed& closed) { return closed.key == key; };
-  if (std::ranges::any_of(still_read_, is_former)) {
-    const auto again = [=, this, &disk] { Open(disk, key, genesis, room, received, done); };
-    env_.executor().RunAt(env_.executor().Now() + kReaderPollInterval, scope_.Guard(again));
+void ReplicaTable::Open(Opening opening) {
+  const ReplicaKey key = opening.key;
+  std::list<Opening>& queue = openings_[key];
+  queue.push_back(std::move(opening));
+  if (queue.size() == 1) return BeginOpening(key);
+  SOMETIMES(opening_waits_for_another);
+}
+
+void ReplicaTable::BeginOpening(ReplicaKey key) {
+  const Opening& opening = openings_.at(key).front();
+  if (entries_.contains(key) && !opening.restarts) return EndOpening(key, {});
+  CloseAndFlush(*opening.disk, key, [this, key](const Status& flushed) {
+    if (flushed) return LoadOnceUnread(key);
+    // A log fails for good (P8), whatever its error was.
+    const Error& error = flushed.error();
+    EndOpening(key, error == Errc::kCorruption ? error : Error(Errc::kIo, error.detail()));
+  });
+}
+
+// The disk would refuse while the former rows are open, and the received ones would be lost.
+void ReplicaTable::LoadOnceUnread(ReplicaKey key) {
+  DECREE_CHECK(!entries_.contains(key));
+  Opening& opening = openings_.at(key).front();
+  if (!repairs_.OnOpening(key, opening.received)) opening.received.reset();
+  if (std::ranges::count(still_read_, key, &Closed::key) > 0) {
+    env_.executor().RunAt(env_.executor().Now() + kReaderPollInterval,
+                          scope_.Guard([this, key] { LoadOnceUnread(key); }));
     return;
   }
-  const Opening opening{&disk, key, genesis, std::move(room), std::move(done)};
-  if (key.shard == kPlacementShard) return Load<PlacementShard>(opening, std::move(received));
-  Load<KvShard>(opening, std::move(received));
+  key.shard == kPlacementShard ? Load<PlacementShard>(opening) : Load<KvShard>(opening);
+}
+
+void ReplicaTable::EndOpening(ReplicaKey key, const Status& status) {
+  std::list<Opening>& queue = openings_.at(key);
+  const std::function<void(Status)> done = std::move(queue.front().done);
+  queue.pop_front();
+  const bool has_next = !queue.empty();
+  if (!has_next) openings_.erase(key);
+  done(status);
+  if (has_next) BeginOpening(key);
 }
 
 template <class Shard>
-void ReplicaTable::Load(const Opening& opening, std::shared_ptr<store::Staging> received) {
+void ReplicaTable::Load(Opening& opening) {
   using Stored = Result<StoredReplica<typename Shard::Machine>>;
-  auto loaded = scope_.Guard([this, opening](Stored&& stored) {
-    opening.done(OnLoaded<Shard>(opening, std::move(stored)));
-    loads_.at(opening.disk).Finish();
+  auto loaded = scope_.Guard([this, &opening](Stored&& stored) {
+    ConcurrencyLimit& loads = loads_.at(opening.disk);
+    EndOpening(opening.key, OnLoaded<Shard>(opening, std::move(stored)));
+    loads.Finish();
   });
   store::Disk* const disk = opening.disk;
   const auto factory = Shard::FactoryOf(opening.key.shard, env_.config());
   // Skipped if the node is gone, and only its disks still end.
   Task load = scope_.Guard([executor = &env_.executor(), disk, key = opening.key,
                             genesis = opening.genesis, factory, loaded = std::move(loaded),
-                            received = std::move(received)]() mutable {
+                            received = std::move(opening.received)]() mutable {
     auto rows = received ? TransferReceiver::Install(*disk, key, *received) : disk->OpenRows(key);
     const bool transferred = std::exchange(received, nullptr) != nullptr;
     auto stored =
@@ -87,13 +114,14 @@ Status ReplicaTable::OnLoaded(const Opening& opening,
     return Error(Errc::kUnavailable, "disk " + opening.disk->path() + " is out of service");
   }
   const bool transferred = stored && stored->transferred;
-  if (entries_.contains(opening.key)) return OnOpened(opening, {}, transferred);
   if (!stored) return OnOpened(opening, stored.error(), transferred);
   const auto shard =
       OpenShard<Shard>(env_, driver_, *opening.disk, opening.key, *std::move(stored));
   if (!shard) return OnOpened(opening, shard.error(), transferred);
   if (opening.room) (*shard)->host().receiver().SetReservation(opening.room);
-  entries_.emplace(opening.key, Entry(*shard));
+  const bool added = entries_.emplace(opening.key, Entry(*shard)).second;
+  DECREE_CHECK(added);
+  has_run_.insert(opening.key);
   (*shard)->Start();
   return OnOpened(opening, {}, transferred);
 }
@@ -119,6 +147,7 @@ void ReplicaTable::Close(ReplicaKey key) {
 bool ReplicaTable::Retire(ReplicaKey key) {
   repairs_.Cancel(key);
   TakeOut(key, /*retired=*/true);
+  has_run_.erase(key);
   return std::ranges::any_of(
       still_read_, [key](const Closed& closed) { return closed.key == key && closed.HasViews(); });
 }
@@ -130,6 +159,19 @@ void ReplicaTable::CloseHost(ReplicaKey key) {
     EndViewsOf(found->second.replica->views(), found->second.replica->host().rows());
   }
   TakeOut(key, /*retired=*/false);
+}
+
+// The empty record follows all that the replica has queued. The first opening needs none, which
+// saves each replica a sync and a search of the log at the start.
+void ReplicaTable::CloseAndFlush(store::Disk& disk, ReplicaKey key,
+                                 std::function<void(const Status&)> done) {
+  CloseHost(key);
+  if (!has_run_.contains(key) || DECREE_BUG(LOG_READ_BEFORE_FLUSH)) return done({});
+  auto report = [executor = &env_.executor(),
+                 guarded = scope_.Guard(std::move(done))](const Status& status) {
+    executor->Post([flushed = guarded, status]() mutable { flushed(status); });
+  };
+  disk.log().Append(key, {}, std::move(report));
 }
 
 void ReplicaTable::EndViewsOf(const ViewCount& views, const store::PendingRows& rows) {
@@ -233,6 +275,12 @@ std::shared_ptr<PlacementShard> ReplicaTable::FindPlacement() const {
   const Entry* entry = FindBest(kPlacementShard);
   if (entry == nullptr) return nullptr;
   return {entry->replica, entry->placement};
+}
+
+std::string ReplicaTable::WhyAbsent(ShardId shard) const {
+  const Error* const damage = repairs_.DamageOf(shard);
+  if (damage == nullptr) return "this node has no replica of the shard";
+  return "this node's replica of shard " + ToString(shard) + " is damaged: " + damage->detail();
 }
 
 void ReplicaTable::ForEach(const std::function<void(ShardReplica&)>& visit) const {

@@ -1,14 +1,16 @@
 // The replicas of one worker: it opens, finds, repairs and closes them. All calls are made there.
 //
 // A key has at most one open replica. A closed one stays in memory until no other thread reads its
-// rows, and its key is not opened again before that.
+// rows, and its key is not opened again before that. The openings of a key run one at a time.
 #pragma once
 
 #include <boost/container/flat_map.hpp>
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <set>
+#include <string>
 #include <vector>
 
 #include "server/node/common/concurrency_limit.h"
@@ -29,16 +31,24 @@ class ReplicaTable final : public HostTable, private HostOwner {
   ReplicaTable(const ReplicaTable&) = delete;
   ReplicaTable& operator=(const ReplicaTable&) = delete;
 
-  // One of the disk's threads opens the rows and reads the log. A replica that is open stays as it
-  // is. `room` may be null, and so may `received`: rows to take the place of those on the disk.
+  struct Opening {
+    store::Disk* disk;
+    ReplicaKey key;
+    consensus::Config genesis;
+    bool restarts = false;                     // otherwise a replica that is open stays as it is
+    std::shared_ptr<SpacePromise> room;        // may be null
+    std::shared_ptr<store::Staging> received;  // if set, it replaces the rows on the disk
+    std::function<void(Status)> done;
+  };
+  // Closes the replica, flushes the log, and has one of the disk's threads read both rows and log.
   // A damaged replica that has peers stays closed and is repaired, which counts as a success.
-  void Open(store::Disk& disk, ReplicaKey key, const consensus::Config& genesis,
-            std::shared_ptr<SpacePromise> room, std::shared_ptr<store::Staging> received,
-            std::function<void(Status)> done);
+  void Open(Opening opening);
   void Close(ReplicaKey key);  // also ends its read snapshots and its repair
   // The same for a replica that is being removed, but its views go on. True if it has any.
   bool Retire(ReplicaKey key);
   void CloseHost(ReplicaKey key) override;
+  void CloseAndFlush(store::Disk& disk, ReplicaKey key,
+                     std::function<void(const Status&)> done) override;
   void CloseDisk(const store::Disk& disk);  // for good
   void CloseAll();
 
@@ -49,6 +59,7 @@ class ReplicaTable final : public HostTable, private HostOwner {
   std::shared_ptr<ShardReplica> FindShard(ShardId shard) const;
   std::shared_ptr<KvShard> FindKv(ShardId shard) const;
   std::shared_ptr<PlacementShard> FindPlacement() const;
+  std::string WhyAbsent(ShardId shard) const;  // for a request that finds no open replica
   void ForEach(const std::function<void(ShardReplica&)>& visit) const;
   void ForEachHost(const std::function<void(ReplicaHost&)>& visit) const;
   void ForEachKv(const std::function<void(KvShard&)>& visit) const;
@@ -80,13 +91,6 @@ class ReplicaTable final : public HostTable, private HostOwner {
     std::shared_ptr<store::PendingRows> rows;  // set once only views need it
     std::shared_ptr<ShardReplica> replica;     // until then
   };
-  struct Opening {
-    store::Disk* disk;
-    ReplicaKey key;
-    consensus::Config genesis;
-    std::shared_ptr<SpacePromise> room;
-    std::function<void(Status)> done;
-  };
 
   void Send(std::vector<consensus::Envelope> envelopes) override { send_(std::move(envelopes)); }
   void HostChanged(ReplicaHost& host) override;
@@ -94,8 +98,11 @@ class ReplicaTable final : public HostTable, private HostOwner {
   void HostDamaged(ReplicaHost& host, const Error& error) override;
   void HostFailed(ReplicaHost& host, const Error& error) override;
 
+  void BeginOpening(ReplicaKey key);
+  void LoadOnceUnread(ReplicaKey key);
+  void EndOpening(ReplicaKey key, const Status& status);
   template <class Shard>
-  void Load(const Opening& opening, std::shared_ptr<store::Staging> received);
+  void Load(Opening& opening);
   template <class Shard>
   Status OnLoaded(const Opening& opening, Result<StoredReplica<typename Shard::Machine>> stored);
   Status OnOpened(const Opening& opening, const Status& opened, bool transferred);
@@ -111,6 +118,8 @@ class ReplicaTable final : public HostTable, private HostOwner {
   const Sender send_;
   ReplicaDriver driver_;
   boost::container::flat_map<ReplicaKey, Entry> entries_;
+  std::map<ReplicaKey, std::list<Opening>> openings_;  // the first of each is under way
+  std::set<ReplicaKey> has_run_;  // in this process, so the log may have queued records of them
   std::vector<Closed> still_read_;
   Timer still_read_timer_;
   std::set<const store::Disk*> closed_disks_;

@@ -160,7 +160,7 @@ std::shared_ptr<ShardReplica> RequestDispatcher::ReplicaFor(ShardId shard, const
     return replica;
   }
   SOMETIMES(request_for_an_absent_replica);
-  RpcResponse response = Reject(Errc::kStaleMap, "this node has no replica of the shard");
+  RpcResponse response = Reject(Errc::kStaleMap, replicas_.WhyAbsent(shard));
   response.map_version = worker_.map_version();
   reply(std::move(response));
   return nullptr;
@@ -331,7 +331,7 @@ void RequestDispatcher::HandleKeyCounts(ReplicaKey key, RpcReply&& reply) {
 
 void RequestDispatcher::HandleCompact(const CompactRequest& compact, const RpcReply& reply) {
   const auto host = replicas_.FindHost(compact.key);
-  if (!host) return reply(Reject(Errc::kStaleMap, "no such replica on this node"));
+  if (!host) return reply(Reject(Errc::kStaleMap, replicas_.WhyAbsent(compact.key.shard)));
   RpcResponse response;
   response.body = Encode(host->compaction().Poll(compact.id));
   reply(std::move(response));

@@ -10,11 +10,16 @@
 namespace decree::node {
 namespace {
 
+auto WhyAbsentOn(NodeShared& node) {
+  return [&node](ShardId shard) { return node.WorkerOf(shard).replicas().WhyAbsent(shard); };
+}
+
 ShardTable<ShardReplica> TableOfReplicas(NodeShared& node) {
   return {[&node](ShardId shard) { return node.WorkerOf(shard).replicas().FindShard(shard); },
           [&node](std::size_t worker, const ShardTable<ShardReplica>::Visitor& visit) {
             node.workers[worker]->replicas().ForEach(visit);
-          }};
+          },
+          WhyAbsentOn(node)};
 }
 
 template <class Part>
@@ -27,7 +32,7 @@ ShardTable<Part> TableOfParts(NodeShared& node, Part& (KvShard::*part)()) {
   const auto for_each = [&node, part](std::size_t worker, const std::function<void(Part&)>& visit) {
     node.workers[worker]->replicas().ForEachKv([&](KvShard& shard) { visit((shard.*part)()); });
   };
-  return {find, for_each};
+  return {find, for_each, WhyAbsentOn(node)};
 }
 
 }  // namespace
