@@ -22,9 +22,10 @@ from harness import Cluster, Failure, die_with_parent
 from stress_lib.life import Life
 from stress_lib.plan import make_plan
 from stress_lib.steps import FEATURES
+from stress_lib.store import EMBEDDING_PROGRAM
 
 # `failure` is its report, or None.
-Outcome = collections.namedtuple("Outcome", "plan finished failure journal seconds")
+Outcome = collections.namedtuple("Outcome", "plan finished failure journal steps seconds")
 _cancelled = None  # in a worker: the event that ends its life early
 
 
@@ -66,7 +67,7 @@ def run_life(options, seed):
             failure += f"\nfiles: {life.folder}"
         else:
             shutil.rmtree(life.folder, ignore_errors=True)
-    return Outcome(life.plan, finished, failure, life.journal, time.monotonic() - began)
+    return Outcome(life.plan, finished, failure, life.journal, life.begun, time.monotonic() - began)
 
 
 def run_lives(options):
@@ -117,6 +118,10 @@ def main():
     if "faults" not in options.without and not library_of(Cluster(options.build, options.build)):
         print("SKIPPED: failing system calls, because this build lacks their library")
         options.without.append("faults")
+    if "embedded" not in options.without and not os.path.exists(
+            os.path.join(options.build, EMBEDDING_PROGRAM)):
+        print(f"SKIPPED: embedded nodes, because this build lacks {EMBEDDING_PROGRAM}")
+        options.without.append("embedded")
     print(f"seeds from {options.seed}", flush=True)
     passed, failed, steps = 0, [], collections.Counter()
     for outcome in run_lives(options):
@@ -127,7 +132,7 @@ def main():
                   f"{outcome.failure}", flush=True)
         elif outcome.finished:
             passed += 1
-            steps.update(step.name for step in plan.steps)
+            steps.update(outcome.steps)
             print(f"[  OK  ] seed {plan.seed} ({outcome.seconds:.1f} s): {' '.join(plan.features)}",
                   *(outcome.journal if options.verbose else ()), sep="\n", flush=True)
     print("steps:", ", ".join(f"{count} {name}" for name, count in steps.most_common()))

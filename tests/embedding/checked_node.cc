@@ -44,6 +44,7 @@ decree::NodeOptions OptionsOf(const Flags& flags) {
   options.shards = value("--shards", "") == "auto" ? decree::kAutoShards : number("--shards", "2");
   options.replicas = number("--replicas", "3");
   options.bootstrap_expect = number("--bootstrap-expect", "0");
+  options.name = value("--name", "");
   options.memory_bytes = std::uint64_t{number("--memory", "0MiB")} << 20;
   options.log = Log;
   options.on_fatal = Fail;

@@ -105,25 +105,38 @@ def check_gets(store, history, keys):
     expect_rows("gets", found, [model.only(keys) for model in models], when)
 
 
+def _has_only_known_damage(store, shard):
+    """A replica that names a file which a step has damaged is right to fail the check."""
+    digests = {replica["digest"] for replica in shard["replicas"] if replica["digest"]}
+    intact = {digest for digest in digests
+              if not any(each.is_named_in(digest) for each in store.damages)}
+    return intact != digests and len(intact) <= 1
+
+
+def _judge_check(store, done, began):
+    report = json.loads(done.stdout) if done.stdout else {"different": 0, "shards": []}
+    compared = [shard for shard in report["shards"] if "replicas" in shard]
+    expect(compared == report["shards"] or store.was_disturbed_since(began),
+           f"decree check could not check an undisturbed store: {done.stderr.decode()}")
+    excused = sum(_has_only_known_damage(store, shard) for shard in compared)
+    expect(report["different"] <= excused,
+           f"decree check: {done.stderr.decode()}{done.stdout[:3000].decode()}")
+    return excused > 0
+
+
 def check_replicas(store):
     began = time.monotonic()
+    store.run("-o", "json", "check", judge=lambda done: _judge_check(store, done, began))
 
-    def has_only_known_damage(shard):
-        """A replica that names a file which a step has damaged is right to fail the check."""
-        digests = {replica["digest"] for replica in shard["replicas"] if replica["digest"]}
-        intact = {digest for digest in digests
-                  if not any(path in digest for path in store.damaged_files)}
-        return intact != digests and len(intact) == 1
 
-    def judge(done):
-        report = json.loads(done.stdout) if done.stdout else {"different": 0, "shards": []}
-        compared = [shard for shard in report["shards"] if "replicas" in shard]
-        expect(compared == report["shards"] or store.was_disturbed_since(began),
-               f"decree check could not check an undisturbed store: {done.stderr.decode()}")
-        excused = sum(map(has_only_known_damage, compared))
-        expect(report["different"] <= excused,
-               f"decree check: {done.stderr.decode()}{done.stdout[:3000].decode()}")
-    store.run("-o", "json", "check", judge=judge)
+def compare_replicas(store):
+    """One attempt of `check_replicas`. Returns why it has to be repeated, or None."""
+    began = time.monotonic()
+    done = store.run_once("-o", "json", "check", timeout="3s")
+    if done.returncode == 0:
+        return None
+    _judge_check(store, done, began)
+    return f"decree check exited with {done.returncode}: {done.stderr.decode()}"
 
 
 def check_disks(store):

@@ -1,75 +1,265 @@
-"""A step that damages a file of one replica. The others hold its data, so nothing may be lost."""
-import glob
-import os
-import re
-import signal
+"""A step that damages any files of one data directory, and then goes on using the store.
 
-from harness import expect
-from stress_lib.store import DEADLINE_S
+If other nodes can replace the files, every request must succeed and the node must become whole.
+Otherwise a request may fail with an error that names a damaged file. No answer may be wrong."""
+import contextlib
+import json
+import time
 
-_MAX_DAMAGES = 2  # the fourth within an hour would retire the disk
+from stress_lib import checks, damaged_node, data, harms, locations, operations, salvage, writes
+from stress_lib.store import DamageReported, LifeEnded
+
+_MAX_STEPS = 3
+_IDLE_S = 13  # a database closes 10 to 12 s after its last write
+_STUCK_MOVE_S = 3  # a move of a damaged only copy need not end
+_PLACEMENT = str(2**32 - 1)
+# A busy machine or a restart causes these.
+_TIMING_ALARMS = ("disk_slow", "link_slow", "node_slow", "node_unsteady")
+# After a restart, every database is as idle as after a wait.
+_STATES = {"running": 4, "restarted": 5, "idle": 0.5, "stopped": 1.5, "killed": 1.5}
+# action: (its probability, the feature that doubles it)
+_ACTIONS = {"write": (0.9, None), "idle": (0.35, "idle"), "compact": (0.1, "compactions"),
+            "restart": (0.15, "stops"), "kill": (0.15, "kills"), "move": (0.3, "drains"),
+            "backup": (0.15, "backups"), "full_backup": (0.05, "backups"),
+            "upload": (0.15, "locations")}
+
+
+def _draw_keys(planner):
+    """Mostly enough to open the database of each shard."""
+    shards = 1 if planner.shape.shards == "auto" else planner.shape.shards
+    count = planner.rng.choices((20, 200 * shards), (1, 5))[0]
+    return planner.keys_to_write(count, data.SPREAD_FAMILIES)
 
 
 def draw_damage(planner):
-    if min(planner.nodes, planner.shape.replicas) < 2 or not planner.take("damage", _MAX_DAMAGES):
+    rng, shape = planner.rng, planner.shape
+    if not planner.take("damage", _MAX_STEPS):
         return None
-    return {"node": planner.rng.randrange(12), "how": planner.rng.choice(tuple(_HARMS))}
+    state = rng.choices(tuple(_STATES), _STATES.values())[0]
+    then = [action for action, (chance, feature) in _ACTIONS.items()
+            if rng.random() < chance * (2 if feature in planner.features else 1)]
+    rng.shuffle(then)
+    # Idle time is most of a life, so it is rare where no database is open for writing.
+    if "idle" in then and (state != "running" and rng.random() < 0.9 or
+                           not planner.take("long idle", 1)):
+        then.remove("idle")
+    if state == "idle" and not planner.take("long idle", 1):
+        state = "restarted"
+    if "move" in then and planner.nodes <= shape.replicas and shape.disks == 1:
+        if planner.nodes < operations.MAX_NODES and rng.random() < 0.5:
+            then.insert(then.index("move"), "join")
+            planner.nodes += 1
+        else:
+            then.remove("move")
+    return {"node": rng.randrange(12), "rows": rng.random() < 0.7, "state": state,
+            "then": tuple(then), "keys": (_draw_keys(planner), _draw_keys(planner))}
 
 
-def _flip_a_bit(path, rng):
-    with open(path, "r+b") as file:
-        file.seek(rng.randrange(os.path.getsize(path)))
-        byte = file.read(1)[0]
-        file.seek(-1, os.SEEK_CUR)
-        file.write(bytes([byte ^ 1]))
+class Incident:
+    """What happens to one data directory. The public methods without arguments are the actions."""
+
+    def __init__(self, life, rng, node, keys):
+        self.life, self.store, self.rng, self.node = life, life.store, rng, node
+        self.disk = rng.choice(self.store.disks_of(node))
+        self.reported = False  # a request has failed because of damage to an only copy
+        self._keys = list(keys)
+
+    def idle(self):
+        with self.life.undisturbed_by_reads(self.rng):
+            time.sleep(_IDLE_S)
+
+    def write(self):
+        keys = self._keys.pop(0)
+        writes.sorted_batches(self.life, self.rng, keys, (800, 1200), self.rng.choice((63, 512)))
+        writes.deletes(self.life, self.rng, keys._replace(count=5), ascending=True)
+
+    def start(self):
+        damaged_node.start(self.store, self.node)
+
+    def restart(self):
+        damaged_node.stop(self.store, self.node, kill=False)
+        self.start()
+
+    def kill(self):
+        damaged_node.stop(self.store, self.node, kill=True)
+        self.start()
+
+    def join(self):
+        self.store.add_node()
+
+    def move(self):
+        """One replica of the node goes to another node or disk. A refusal is no failure."""
+        store, source = self.store, self.node.id
+        moves = []
+        for shard in store.admin("shards")["shards"]:
+            disks = {replica["node"]: replica["disk"] for replica in shard["replicas"]}
+            if source in disks:
+                move = {"shard": shard["id"], "from": source}
+                moves += [{**move, "to": each.id} for each in store.members if each.id not in disks]
+                moves += [{**move, "to": source, "from_disk": disks[source], "to_disk": disk["id"]}
+                          for disk in operations.facts_of(store, source)["disks"]
+                          if disk["id"] != disks[source]]
+        if moves:
+            answer = store.request("POST", "/v1/admin/moves", json.dumps(self.rng.choice(moves)),
+                                   statuses=(202, 409, 422))
+            self.life.note(f"({answer})")
+        deadline = time.monotonic() + _STUCK_MOVE_S
+        store.wait("the moves end", lambda: time.monotonic() > deadline or
+                   not store.admin("cluster")["moves_active"])
+
+    def backup(self):
+        operations.backup(self.life, self.rng)
+
+    def full_backup(self):
+        operations.backup(self.life, self.rng, full=True)
+
+    def upload(self):
+        locations.upload(self.life, self.rng)
+
+    def compact(self):
+        operations.compact(self.life, self.rng)
+
+    def read(self):
+        """Only a leader answers, so the node first gets the lead where it can."""
+        for shard in self.store.admin("shards")["shards"] if len(self.store.members) > 1 else ():
+            if shard["leader"] != self.node.id and any(
+                    (replica["node"], replica["role"]) == (self.node.id, "voter")
+                    for replica in shard["replicas"]):
+                self.store.request("POST", f"/v1/admin/shards/{shard['id']}:transfer-leader",
+                                   json.dumps({"to": self.node.id}), timeout="1s",
+                                   statuses=(200, 202, 409, 422, 503, 504))
+        if self.store.has_damaged_only_copy():
+            self._read_single_keys()
+        operations.verify(self.life, self.rng)
+
+    def _read_single_keys(self):
+        """One shard's error fails every scan, and would hide another shard's wrong answer."""
+        errors = 0
+        for key in checks.sample_keys(self.rng, self.life.model, 30):
+            try:
+                checks.check_gets(self.store, self.life.history, [key])
+            except DamageReported:  # each may take a whole timeout
+                self.reported, errors = True, errors + 1
+                if errors == 3:
+                    return
+
+    def await_repair(self):
+        """The check also makes the node find what no request has met."""
+        left = None
+
+        def is_whole():
+            nonlocal left
+            damaged_node.replace_retired_disk(self.life, self.node, self.disk)
+            self.store.raise_if_disk_retired()
+            if left := checks.compare_replicas(self.store):
+                return False
+            facts = self.store.admin("cluster")
+            left = [alarm for alarm in facts["alarms"] if alarm.get("kind") not in _TIMING_ALARMS]
+            left += [name for name in ("shards_under_replicated", "shards_missing_copies")
+                     if facts[name]]
+            return not left
+        self.store.wait(lambda: f"node {self.node.number} is whole: {left}", is_whole)
+
+    def attempt(self, action):
+        if self.reported and not self.node.alive() and action not in (self.restart, self.kill):
+            return
+        self.life.note(f"  {action.__name__}")
+        try:
+            action()
+            damaged_node.replace_retired_disk(self.life, self.node, self.disk)
+        except DamageReported as error:
+            self.life.note(f"({error})")
+            self.reported = True
+
+    def _is_redundant(self, directory, groups):
+        """Rows are copied from any other replica. A new disk needs a majority of the others."""
+        parts = directory.relative_to(self.disk).parts
+        if parts[:1] == ("rows",) and len(parts) > 1:
+            return len(groups.get(parts[1].partition("-")[0], ())) > 1
+        return all(sum(replica["role"] == "voter" for replica in replicas) >= 3
+                   for replicas in groups.values())
+
+    def damage_files(self, rows, copies, groups):
+        """Either in most replicas, or in one other directory. Together, the log and the files that
+        describe it could be rolled back to a state that nothing can tell from a true one."""
+        rng, found = self.rng, harms.files_by_directory(self.disk)
+        replicas = [each for each in found if each.parent == self.disk / "rows"]
+        if rows and replicas:
+            chosen = [each for each in replicas
+                      if rng.random() < (0.3 if each.name.startswith(_PLACEMENT) else 0.9)]
+            chosen = chosen or [rng.choice(replicas)]
+        else:
+            chosen = [rng.choice([each for each in found if each not in replicas])]
+        for directory in chosen:
+            for path in harms.choose_files(rng, found[directory], rng.choice((1, 2, 2, 3))):
+                with contextlib.suppress(FileNotFoundError):  # the node has just deleted it
+                    how = harms.choose_harm(rng, path, copies.get(path))
+                    self.store.damages.append(harms.Damage(
+                        self.node, self.disk, path, how, self._is_redundant(directory, groups)))
+                    self.life.note(f"({harms.harm(rng, path, how, copies.get(path))})")
 
 
-_HARMS = {
-    "flipped": _flip_a_bit,
-    "short": lambda path, rng: os.truncate(path, rng.randrange(os.path.getsize(path))),
-    "missing": lambda path, _rng: os.remove(path),
-}
+def _replicas_by_group(store):
+    groups = {str(shard["id"]): shard["replicas"] for shard in store.admin("shards")["shards"]}
+    return {**groups, _PLACEMENT: store.admin("shards/placement")["replicas"]}
 
 
-def _repairs(node):
-    metrics = node.call("GET", "/metrics").body
-    found = re.search(rb"\ndecree_repaired_replicas_total (\d+)", metrics)
-    return int(found[1]) if found else 0
-
-
-def _tables(node, shards):
-    """Of replicas that have a peer. A move or a backup may share a file with several links."""
-    names = [f"{shard['id']}-{replica['replica']}" for shard in shards
-             for replica in shard["replicas"]
-             if replica["node"] == node.id and len(shard["replicas"]) > 1]
-    return sorted(path for name in names for path in glob.glob(f"{node.folder}*/rows/{name}/*.sst")
-                  if os.stat(path).st_nlink == 1)
-
-
-def damage(life, rng, node, how):
-    """The node is stopped meanwhile, so that no cache hides the damage."""
-    store, node = life.store, life.store.member(node)
+def _await_copies(store):
+    """A learner that has not caught up could not stand in for the damaged replica."""
+    def has_all_copies():
+        facts = store.admin("cluster")
+        return not (facts["shards_missing_copies"] or facts["moves_active"])
     store.await_health()
-    store.run("compact")
-    store.run("check")  # every replica then has all writes
-    shards = store.admin("shards")["shards"]
-    with store.stopping([node]):
-        node.process.send_signal(signal.SIGTERM)
-        expect(node.ended(DEADLINE_S) == 0, f"node {node.number} did not stop cleanly")
-        path = rng.choice(_tables(node, shards) or [None])
-        if path:
-            store.damaged_files.append(path)
-            _HARMS[how](path, rng)
-        life.note(f"({path or 'no table'} is {how})")
-        node.spawn()
-        node.await_ports(DEADLINE_S)
+    store.wait("every shard has its copies", has_all_copies)
+    checks.check_replicas(store)
 
-        # A compaction reads every block, and the old file goes also if the bit was never used.
-        def is_repaired():
-            store.run_once("compact")
-            alarms = store.admin("cluster")["alarms"]
-            return ((_repairs(node) > 0 or not os.path.exists(path)) and
-                    not any(alarm.get("kind") == "replica_damaged" for alarm in alarms) and
-                    store.run_once("check").returncode == 0)
-        if path:
-            store.wait(f"{path} is repaired", is_repaired)
+
+def _cause(incident, rows, state):
+    life, store, node, rng = incident.life, incident.store, incident.node, incident.rng
+    if rng.random() < 0.25:  # so that small shards and the placement group have files too
+        incident.compact()
+    copies = harms.read_copies(incident.disk)
+    incident.write()
+    if rng.random() < 0.8:
+        incident.compact()
+    if state == "restarted":
+        incident.restart()
+    _await_copies(store)
+    groups = _replicas_by_group(store)
+    kinds = life.readers.kinds
+    life.replace_readers((), rng)  # so that no request with a long timeout is under way
+    if state == "idle":
+        incident.idle()
+    elif state in ("stopped", "killed"):
+        damaged_node.stop(store, node, kill=state == "killed")
+    incident.damage_files(rows, copies, groups)
+    life.replace_readers(kinds, rng)
+
+
+def damage(life, rng, node, rows, state, then, keys):
+    store = life.store
+    incident = Incident(life, rng, store.member(node), keys)
+    with store.disturbed():
+        _cause(incident, rows, state)
+        if state in ("stopped", "killed"):
+            incident.attempt(incident.start)
+        for action in then:
+            if rng.random() < 0.4:
+                incident.attempt(incident.read)
+            incident.attempt(getattr(incident, action))
+        # A restart and a compaction bring out what open files and caches have hidden so far.
+        without_restart = [incident.await_repair] if rng.random() < 0.5 else []
+        for action in (incident.read, *without_restart, incident.restart, incident.read,
+                       incident.compact, incident.await_repair):
+            incident.attempt(action)
+        # Only a copy of a whole file shows damage to a part that no read needs.
+        if not incident.reported and any(
+                not each.is_redundant and each.path.exists() for each in store.damages):
+            incident.attempt(incident.full_backup)
+    if incident.reported:
+        if len(store.members) > 1 or "join" in then:
+            raise LifeEnded("an only copy is damaged")
+        salvage.recover(life, rng)
+        incident.await_repair()
+    # Damage to a part of a table that no read needs may still be found and repaired later.
+    store.damages = [each for each in store.damages if each.is_redundant and each.area == "rows"]

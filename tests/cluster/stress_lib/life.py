@@ -1,4 +1,5 @@
 """Runs one plan on new stores, and reads everything back."""
+import contextlib
 import itertools
 import os
 import random
@@ -9,7 +10,7 @@ from stress_lib import checks, locations, operations, resources
 from stress_lib.model import History, Interval, Model
 from stress_lib.readers import Readers
 from stress_lib.steps import EXCLUSIVE_KINDS, STEPS
-from stress_lib.store import Store
+from stress_lib.store import LifeEnded, Store
 from stress_lib.writes import TTLS_S
 
 
@@ -26,6 +27,7 @@ class Life:
         self.location = locations.Location(folder, plan.seed)
         self.readers = Readers(None, None, (), 0)
         self.journal = []  # a line for each step that has begun
+        self.begun = []  # the names of those steps
         self._began = time.monotonic()
         self._numbers = itertools.count(1)
         self._session = None
@@ -87,6 +89,18 @@ class Life:
         self.readers.expect_no_error()
         self.readers = Readers(self.store, self.history, kinds, rng.getrandbits(32))
 
+    @contextlib.contextmanager
+    def undisturbed_by_reads(self, rng):
+        """Readers and snapshots would keep databases open, and old tables in use."""
+        kinds = self.readers.kinds
+        self.replace_readers((), rng)
+        try:
+            while self.snapshots:
+                operations.release_snapshot(self, rng)
+            yield
+        finally:
+            self.replace_readers(kinds, rng)
+
     def check_snapshots(self, rng):
         self.snapshots = [held for held in self.snapshots
                           if checks.check_snapshot(self.store, held, rng)]
@@ -117,6 +131,7 @@ class Life:
         if step.kind in EXCLUSIVE_KINDS:
             self._end_disturbance()
         overlapped = self._disturbance
+        self.begun.append(planned.name)
         self.note(" ".join([planned.name, *(f"{name}={value!r}"
                                             for name, value in planned.arguments.items())]))
         try:
@@ -133,14 +148,19 @@ class Life:
         """Raises Failure. False if it was cancelled."""
         self.note(f"new store {self.plan.shape}")
         self.begin_store(self.plan.shape)
-        for planned in self.plan.steps:
-            if is_cancelled():
-                return False
-            self._run_step(planned)
-        self._end_disturbance()
         rng = random.Random(self.plan.seed)
-        self.note("read everything back")
-        self.end_store(rng)
+        try:
+            for planned in self.plan.steps:
+                if is_cancelled():
+                    return False
+                self._run_step(planned)
+            self._end_disturbance()
+            self.note("read everything back")
+            self.end_store(rng)
+        except LifeEnded as reason:  # its backups must still be right
+            self.note(f"the life ends early: {reason}")
+            self.replace_readers((), rng)
+            self.store.close()
         for taken in self.backups:
             self.note(f"verify and restore {os.path.basename(taken.source)}")
             operations.check_backup(self, rng, taken)

@@ -27,11 +27,11 @@ class Location:
                 file.write(os.urandom(32))
             self.url += "?key_file=" + urllib.parse.quote(key_file)
 
-    def add(self, store, time_ms, model):
+    def add(self, store, time_ms, history):
         moment = datetime.datetime.fromtimestamp(time_ms // 1000, datetime.timezone.utc)
         at = f"{moment:%Y-%m-%dT%H:%M:%S}.{time_ms % 1000:03}Z"
         flags = ("--scratch", self._scratch, "--at", at)
-        self.backups.append(operations.Backup(self.url, model, flags))
+        self.backups.append(operations.Backup(self.url, history.model, flags, history.unsettled))
         self.owner = store
 
     def newest(self):
@@ -56,7 +56,7 @@ def upload(life, rng, full=False, interrupted=False):
     report = json.loads(store.run(*command).stdout)
     expect(report["base"] or full or location.owner is not store,
            f"a backup did not build on the previous one: {report}")
-    location.add(store, int(report["time"]), life.model)
+    location.add(store, int(report["time"]), life.history)
 
 
 def restore(life, rng, shape, interrupted):
@@ -87,11 +87,12 @@ def draw_prefix_restore(planner):
 
 def prefix_restore(life, rng, deleted, changed, prefix, overwrite):
     """Deletes and changes keys by mistake, and restores a prefix from any earlier backup."""
-    if not life.location.backups:
+    if all(each.unsettled for each in life.location.backups):
         upload(life, rng)
     writes.deletes(life, rng, deleted, ascending=True)
     writes.puts(life, rng, changed, (20, 200))
-    taken = rng.choice(life.location.backups + life.backups)
+    known = [each for each in life.location.backups + life.backups if not each.unsettled]
+    taken = rng.choice(known)
     saved = taken.model.within(prefix)
     values = life.existing(saved.values, saved)
     if not overwrite:

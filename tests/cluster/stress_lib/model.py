@@ -83,20 +83,30 @@ class History:
         def __init__(self, model):
             self.model, self.next = model, None
 
-    def __init__(self, model):
+    def __init__(self, model, *unsettled):
         self._settled = self._Link(model)
+        self._begin(unsettled)
 
     @property
     def model(self):
         return self._settled.model
 
-    @contextlib.contextmanager
-    def writing(self, *models):
-        """Around writes that take each key through these states, and end in the last."""
+    @property
+    def unsettled(self):
+        """The states of a write that has failed, and may have been applied in part."""
+        return tuple(self.observe(lambda: None)[1][1:])
+
+    def _begin(self, models):
         last = self._settled
         for model in models:
             last.next = self._Link(model)
             last = last.next
+        return last
+
+    @contextlib.contextmanager
+    def writing(self, *models):
+        """Around writes that take each key through these states, and end in the last."""
+        last = self._begin(models)
         yield
         self._settled = last
 

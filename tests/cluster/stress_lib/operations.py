@@ -17,8 +17,8 @@ _MAX_BACKUPS = 2
 _MAX_SPLITS = 3
 
 
-class Backup(collections.namedtuple("Backup", "source model flags", defaults=((),))):
-    """`source` is a directory or a location's URL."""
+class Backup(collections.namedtuple("Backup", "source model flags unsettled", defaults=((), ()))):
+    """`source` is a directory or a location's URL. `unsettled` is as in History."""
 
     def arguments(self):
         return (self.source, *self.flags)
@@ -99,7 +99,7 @@ def backup(life, rng, full=False, interrupted=False):
     interrupt = (rng.uniform(0.02, 0.3), signal.SIGINT)
     if not interrupted or life.store.run_once(*command, interrupt=interrupt).returncode != 0:
         life.store.run(*command)
-    life.backups.append(Backup(directory, life.model))
+    life.backups.append(Backup(directory, life.model, unsettled=life.history.unsettled))
 
 
 def _restore_into(store, taken, interrupt=None):
@@ -109,7 +109,8 @@ def _restore_into(store, taken, interrupt=None):
     command = ("restore", *taken.arguments())
     if not interrupt or store.run_once(*command, interrupt=interrupt).returncode:
         store.run(*command, *(("--resume",) if interrupt else ()), again=("--resume",))
-    return History(taken.model.restored(time.monotonic() - began))
+    seconds = time.monotonic() - began
+    return History(*(model.restored(seconds) for model in (taken.model, *taken.unsettled)))
 
 
 def check_backup(life, rng, taken):
@@ -180,36 +181,38 @@ def draw_drain(planner):
     return {"node": planner.rng.randrange(12), "joins": joins, "remove": remove}
 
 
-def _change_node(store, node, action, body=None):
+def change_node(store, node_id, action, body=None):
     """A refusal may rest on an old report, such as of a node that was just restarted."""
     last = None
 
     def is_accepted():
         nonlocal last
-        last = store.request("POST", f"/v1/admin/nodes/{node.id}:{action}",
+        last = store.request("POST", f"/v1/admin/nodes/{node_id}:{action}",
                              body and json.dumps(body).encode(), statuses=(200, 202, 409, 422))
         return last.status < 300
-    store.wait(lambda: f"{action} of node {node.number} is accepted: {last}", is_accepted)
+    store.wait(lambda: f"{action} of node {node_id} is accepted: {last}", is_accepted)
 
 
-def _facts_of(store, node):
-    return next(facts for facts in store.admin("nodes")["nodes"] if facts["id"] == node.id)
+def facts_of(store, node_id):
+    return next(facts for facts in store.admin("nodes")["nodes"] if facts["id"] == node_id)
 
 
 def drain(life, _rng, node, joins, remove):
     store, node = life.store, life.store.member(node)
     if joins:
         store.add_node()
-    _change_node(store, node, "drain")
+    change_node(store, node.id, "drain")
     store.wait(f"node {node.number} is drained",
-               lambda: _facts_of(store, node)["state"] == "drained")
+               lambda: facts_of(store, node.id)["state"] == "drained")
     if not remove:
-        _change_node(store, node, "undrain")
+        change_node(store, node.id, "undrain")
         return
     with store.stopping([node]):
         store.members = [member for member in store.members if member is not node]
-        _change_node(store, node, "remove")
-        expect(node.ended(DEADLINE_S) == 0, f"the removed node {node.number} did not exit with 0")
+        change_node(store, node.id, "remove")
+        status = node.ended(DEADLINE_S)  # a program learns of its removal through on_fatal
+        expect(status == (1 if store.shape.embedded else 0),
+               f"the removed node {node.number} exited with {status}")
 
 
 def draw_disk_drain(planner):
@@ -220,11 +223,11 @@ def draw_disk_drain(planner):
 
 def disk_drain(life, _rng, node, disk):
     store, node = life.store, life.store.member(node)
-    body = {"disk": _facts_of(store, node)["disks"][disk]["id"]}
-    _change_node(store, node, "drain-disk", body)
+    body = {"disk": facts_of(store, node.id)["disks"][disk]["id"]}
+    change_node(store, node.id, "drain-disk", body)
     store.wait(f"disk {disk} of node {node.number} is drained",
-               lambda: _facts_of(store, node)["disks"][disk]["state"] == "drained")
-    _change_node(store, node, "undrain-disk", body)
+               lambda: facts_of(store, node.id)["disks"][disk]["state"] == "drained")
+    change_node(store, node.id, "undrain-disk", body)
 
 
 def draw_restart(planner):
@@ -248,7 +251,7 @@ def _restart(life, stop_signal, expected_status, node, down_s, delay_s):
                        f"node {each.number} exited with {status} after {stop_signal.name}")
             time.sleep(down_s)
             for each in nodes:
-                each.spawn()
+                store.spawn(each)
             for each in nodes:
                 each.await_ports(DEADLINE_S)
     life.disturb(restart, delay_s)

@@ -25,10 +25,14 @@ class Planner:
         self._taken = collections.Counter()
         # Most lives are small, so that there are many.
         self._load_limit = rng.choices((10, 24, 48), (6, 3, 1))[0] * data.MIB
+        if "damage" in features:  # it reads every key many times
+            self._load_limit //= 4
 
     def new_shape(self):
         rng = self.rng
-        self.nodes = rng.choices((1, 2, 3, 4), (10, 2, 4, 1))[0]
+        # Only a store with peers can repair damage.
+        weights = (5, 2, 8, 1) if "damage" in self.features else (10, 2, 4, 1)
+        self.nodes = rng.choices((1, 2, 3, 4), weights)[0]
         shards = rng.choices(("auto", 1, 2, 4, 8, 16), (4, 3, 4, 3, 1, 1))[0]
         if self.shape and rng.random() < 0.6:  # the shards then stay near their thresholds
             shards = self.shape.shards
@@ -39,7 +43,8 @@ class Planner:
             disks=rng.choices((1, 2), (4, 1))[0],
             memory=rng.choices((None, "128MiB", "256MiB"), (6, 2, 1))[0],
             link_error=(rng.choice(REFUSED_LINKS)
-                        if "faults" in self.features and rng.random() < 0.3 else None))
+                        if "faults" in self.features and rng.random() < 0.3 else None),
+            embedded="embedded" in self.features)
         return self.shape
 
     def take(self, name, limit):
@@ -119,7 +124,8 @@ def make_plan(seed, required=(), without=()):
     can_load = any(step.kind == Kind.LOAD and step.feature in planner.features
                    for step in STEPS.values())
     add("readers", chance=0.8)
-    for number in range(rng.choice((1, 1, 1, 1, 2, 2, 3, 5))):
+    rounds = (1, 1, 1, 2) if "damage" in planner.features else (1, 1, 1, 1, 2, 2, 3, 5)
+    for number in range(rng.choice(rounds)):
         add(Kind.DISTURBANCE, chance=0.4)
         # Most stores begin as real ones do, with a load or with the restore of one.
         if number == 0 and can_load and rng.random() < 0.9:
@@ -132,6 +138,8 @@ def make_plan(seed, required=(), without=()):
         for _ in range(rng.randint(2, 4)):
             add(Kind.OPERATION, Kind.MEMBERSHIP, Kind.DISTURBANCE)
     add("prefix_restore", chance=0.7)
+    for _ in range(3):  # late, because it may end the life
+        add("damage")
     add("space", chance=0.7)
     # The last check also covers what a compaction makes of the final state, beside a snapshot.
     add("snapshot", chance=0.7)

@@ -1,4 +1,5 @@
 """Threads that read and check the store while the steps change it."""
+import contextlib
 import random
 import threading
 import time
@@ -6,6 +7,7 @@ import time
 from harness import Failure
 from stress_lib import checks
 from stress_lib.data import FAMILIES, key_of
+from stress_lib.store import DamageReported
 
 
 def _count(store, history, rng):
@@ -55,7 +57,8 @@ class Readers:
             # Checking an answer holds the interpreter's lock, which the steps need too.
             while not self._stop.wait(pause + 3 * cpu_s):
                 began = time.thread_time()
-                read(store, history, rng)
+                with contextlib.suppress(DamageReported):
+                    read(store, history, rng)
                 cpu_s = time.thread_time() - began
         except Failure as failure:
             self._errors.append(Failure(f"in the background, {failure}"))

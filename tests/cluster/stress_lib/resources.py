@@ -1,5 +1,7 @@
 """Checks that a store takes no more memory and table space than it needs."""
+import shutil
 import time
+from pathlib import Path
 
 from harness import expect
 from stress_lib import data, operations
@@ -28,10 +30,14 @@ def draw_space(planner):
 
 def space(life, rng):
     """It rarely has to wait the whole minute, because the model bounds the compacted size."""
-    store, kinds = life.store, life.readers.kinds
-    life.replace_readers((), rng)
-    while life.snapshots:
-        operations.release_snapshot(life, rng)
+    with life.undisturbed_by_reads(rng):
+        _await_space(life, rng)
+
+
+def _await_space(life, rng):
+    store = life.store
+    for kept in Path(store.folder).glob("*/damaged"):  # an operator deletes what a recovery keeps
+        shutil.rmtree(kept)
     store.run("snapshot", "release", "--all")  # such as those whose answer was lost
     store.await_health()
     copies = [len(shard["replicas"]) for shard in store.admin("shards")["shards"]]
@@ -48,4 +54,3 @@ def space(life, rng):
                    f"the tables took {before} bytes for a minute, and {after} once compacted")
             break
         time.sleep(0.2)
-    life.replace_readers(kinds, rng)

@@ -2,13 +2,11 @@
 import os
 import re
 import shutil
-import signal
 import subprocess
-from pathlib import Path
 
 from harness import expect
 from load import kv
-from stress_lib import checks
+from stress_lib import checks, damaged_node, harms, writes
 from stress_lib.model import History, differences
 from stress_lib.store import DEADLINE_S
 
@@ -25,7 +23,7 @@ def draw_salvage(planner):
     return {"kill": rng.random() < 0.3, "also": rng.choice((None, None, "meta", "placement")),
             "disk": rng.choice((None, None, "log", "log", "IDENTITY", "FAILED")),
             "file": rng.choice(("directory", *_FILE_PATTERNS)),
-            "how": rng.choice(("empty", "cut", "flip", "remove"))}
+            "how": rng.choice(("zero", "cut", "flip", "remove"))}
 
 
 def _damage(rng, database, file, how):
@@ -34,31 +32,23 @@ def _damage(rng, database, file, how):
         return
     candidates = sorted(database.glob(_FILE_PATTERNS[file]))
     if candidates:
-        _damage_file(rng, rng.choice(candidates), how)
+        harms.harm(rng, rng.choice(candidates), how)
 
 
 def _damage_disk(rng, disk, part, how):
     if part == "FAILED":
         (disk / part).touch()
     elif part == "IDENTITY":
-        _damage_file(rng, disk / part, how)
-    elif how == "remove":  # the removal of only the newest segment cannot be detected
+        harms.harm(rng, disk / part, how)
+    elif how == "remove" and rng.random() < 0.5:
         shutil.rmtree(disk / part)
-    else:  # nor can a flipped bit in the last write, which looks torn
-        _damage_file(rng, rng.choice(sorted(disk.glob("log/*.log"))), how.replace("flip", "cut"))
-
-
-def _damage_file(rng, chosen, how):
-    data = bytearray(chosen.read_bytes())
-    chosen.unlink()  # an earlier recovery may keep another link to it
-    if how == "flip" and data:
-        data[rng.randrange(len(data))] ^= 1
-    if how != "remove":
-        chosen.write_bytes({"empty": b"", "cut": data[:len(data) // 2], "flip": data}[how])
+    else:
+        harms.harm(rng, rng.choice(sorted(disk.glob("log/*.log"))), how)
 
 
 def _recover(node):
-    done = subprocess.run([*node.command(), "--recover", "all", "--accept-loss"], text=True,
+    command = [node.cluster.program("decreed"), *node.command()[1:]]  # also for an embedded node
+    done = subprocess.run([*command, "--recover", "all", "--accept-loss"], text=True,
                           capture_output=True, env={**os.environ, **node.environment},
                           stdin=subprocess.DEVNULL, timeout=DEADLINE_S, check=False)
     expect(done.returncode == 0 or "nothing to recover" in done.stderr, f"the recovery: {done}")
@@ -76,20 +66,32 @@ def _follow_loss(life, rng, report):
     for key in rng.sample(changed, min(len(changed), _SAMPLED_KEYS)):
         shard = store.request("GET", kv(key), statuses=(200, 404)).headers["Decree-Shard"]
         expect(shard in named, f"{key!r} of shard {shard} is lost after:\n{report}")
-    for key in found.keys() & changed:
-        store.request("DELETE", kv(key), statuses=(204, 404))
-    # A key that is about to expire may be missing for either reason.
-    life.history = History(life.model.only(found.keys() - changed))
+    # A failed write may have been applied in part, and an absent key may have expired.
+    kept = {key for key in found.keys() - changed if found[key] == life.model.values.get(key)}
+    life.history = History(life.model.only(found.keys() & life.model.values.keys()))
+    life.open_session()
+    writes.delete_keys(life, sorted(found.keys() - kept))
+
+
+def recover(life, rng, kill=False, while_stopped=lambda: None):
+    """Recovers the only node, and takes from the model what the report says is lost."""
+    store, (node,), kinds = life.store, life.store.members, life.readers.kinds
+    life.replace_readers((), rng)
+    with store.disturbed():
+        damaged_node.stop(store, node, kill)
+        while_stopped()
+        report = _recover(node)
+        life.note(report)
+        store.damages = []  # the recovery has read every file
+        damaged_node.start(store, node)
+    _follow_loss(life, rng, report)
+    life.replace_readers(kinds, rng)
 
 
 def salvage(life, rng, kill, also, file, how, disk=None):
-    store, (node,), kinds = life.store, life.store.members, life.readers.kinds
-    life.replace_readers((), rng)
-    with store.stopping([node]):
-        node.process.send_signal(signal.SIGKILL if kill else signal.SIGTERM)
-        node.ended(DEADLINE_S)
-        disks = [Path(node.folder), *Path(store.folder).glob(f"node{node.number}-disk*")]
-        replicas = sorted(rows for disk in disks for rows in (disk / "rows").iterdir())
+    def damage_files():
+        disks = life.store.disks_of(life.store.members[0])
+        replicas = sorted(rows for each in disks for rows in (each / "rows").iterdir())
         shards = [rows for rows in replicas if not rows.name.startswith(_PLACEMENT)]
         others = {None: [], "meta": [rng.choice(disks) / "meta"],
                   "placement": [rows for rows in replicas if rows not in shards]}[also]
@@ -99,9 +101,4 @@ def salvage(life, rng, kill, also, file, how, disk=None):
         count = rng.choice((0, 0, 1) if disk else (1, len(shards)))
         for database in rng.sample(shards, count) + others:
             _damage(rng, database, file, how)
-        report = _recover(node)
-        life.note(report)
-        node.start(DEADLINE_S)
-    _follow_loss(life, rng, report)
-    life.open_session()
-    life.replace_readers(kinds, rng)
+    recover(life, rng, kill, damage_files)

@@ -62,14 +62,15 @@ STEPS = {
     "join": Step("joins", Kind.MEMBERSHIP, 2, operations.draw_join, operations.join),
     "drain": Step("drains", Kind.MEMBERSHIP, 2, operations.draw_drain, operations.drain),
     "space": Step("space", Kind.MEMBERSHIP, 3, resources.draw_space, resources.space),
+    "damage": Step("damage", Kind.MEMBERSHIP, 2, damage.draw_damage, damage.damage),
     "salvage": Step("salvages", Kind.MEMBERSHIP, 3, salvage.draw_salvage, salvage.salvage),
     "clean_stop": Step("stops", Kind.DISTURBANCE, 2, operations.draw_restart,
                        operations.clean_stop),
     "kill": Step("kills", Kind.DISTURBANCE, 3, operations.draw_restart, operations.kill),
-    "repair": Step("repairs", Kind.DISTURBANCE, 4, damage.draw_damage, damage.damage),
     "shortage": Step("faults", Kind.DISTURBANCE, 3, faults.draw_shortage, faults.fail_calls),
     "read_error": Step("faults", Kind.DISTURBANCE, 1, faults.draw_read_error, faults.fail_calls),
     "refused_links": Step("faults", Kind.DISTURBANCE, 1, faults.draw_refused_links,
                           faults.fail_calls),
 }
-FEATURES = tuple(dict.fromkeys(step.feature for step in STEPS.values() if step.feature))
+# With "embedded", the nodes of a life run inside a program instead of decreed.
+FEATURES = (*dict.fromkeys(step.feature for step in STEPS.values() if step.feature), "embedded")

@@ -62,7 +62,10 @@ def draw_deletes(planner):
 
 
 def deletes(life, rng, keys, ascending):
-    names = keys.all() if ascending else rng.sample(keys.all(), keys.count)
+    delete_keys(life, keys.all() if ascending else rng.sample(keys.all(), keys.count))
+
+
+def delete_keys(life, names):
     with life.history.writing(life.model.delete(names)):
         if len(names) > 30:
             _in_batches(life, [op("delete", key) for key in names], 512)
