@@ -89,10 +89,13 @@ def test_the_only_copy_keeps_serving_its_other_keys(cluster):
     values = _filled(cluster, 1, 1)
     node = cluster.nodes[0]
     node.terminate()
-    _flip(_largest(node, 0, "blob"))
+    blob = _largest(node, 0, "blob")
+    _flip(blob)
     node.start()
     lost = [key for key in values if node.call("GET", f"/v1/kv/{key}").status != 200]
     expect(len(lost) == 1, lost)
+    failed = node.call("GET", f"/v1/kv/{lost[0]}")
+    expect(str(blob).encode() in failed.body, failed.body)
     refused = node.call("PUT", f"/v1/kv/{lost[0]}", b"new")
     expect(refused.status == 503 and b"damaged" in refused.body, refused)
     del values[lost[0]]

@@ -46,6 +46,7 @@ class TableFile : public rocksdb::FSRandomAccessFile {
                          rocksdb::Slice* result, char* scratch,
                          rocksdb::IODebugContext*) const override {
     *result = {scratch, 0};
+    NoteDataFileAccess(file_->path());
     if (BlobDeferral::Defers(file_->path(), size)) return rocksdb::IOStatus::Busy();
     if (must_not_block) return ReadCached(offset, size, result, scratch);
     std::optional<BlobOpenings::Scope> opening;
@@ -159,6 +160,7 @@ rocksdb::IOStatus NonBlockingFiles::GetFileSize(const std::string& path,
                                                 rocksdb::IODebugContext* debug) {
   if (must_not_block) return RefuseToBlock();
   const BlobOpenings::Scope opening(*openings_, path);
+  NoteDataFileAccess(path);
   return target()->GetFileSize(path, options, size, debug);
 }
 

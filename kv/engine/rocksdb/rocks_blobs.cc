@@ -3,6 +3,7 @@
 #include <rocksdb/metadata.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 namespace decree::store {
@@ -19,6 +20,7 @@ constexpr std::size_t kBlobFooterBytes = 32;
 
 thread_local bool defers_blobs = false;
 thread_local std::size_t deferred_blob_bytes = 0;
+thread_local std::array<char, 32> last_blob_name;  // empty after a table
 
 std::uint64_t IntPropertyOf(rocksdb::DB& db, const rocksdb::Slice& name) {
   std::uint64_t value = 0;
@@ -41,6 +43,18 @@ bool BlobDeferral::Defers(std::string_view path, std::size_t bytes) {
   if (!defers_blobs || bytes <= kBlobFooterBytes || !path.ends_with(".blob")) return false;
   deferred_blob_bytes = bytes;
   return true;
+}
+
+void NoteDataFileAccess(std::string_view path) {
+  const std::string_view name = path.ends_with(".blob") ? path.substr(path.rfind('/') + 1) : "";
+  last_blob_name[name.copy(last_blob_name.data(), last_blob_name.size() - 1)] = '\0';
+}
+
+rocksdb::Status WithBlobFileName(const rocksdb::Status& status, const std::string& directory) {
+  if (!status.IsCorruption() || last_blob_name.front() == '\0') return status;
+  const char* const what = status.getState() != nullptr ? status.getState() : "";
+  return rocksdb::Status::Corruption(std::string(what) + " in " + directory + "/" +
+                                     last_blob_name.data());
 }
 
 // A collection must free more than it writes, which bounds the write amplification at 2.

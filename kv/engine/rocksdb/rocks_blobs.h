@@ -62,4 +62,10 @@ std::vector<rocksdb::BlobMetaData> BlobFilesOf(rocksdb::DB& db);
 // The size of the current tables and blob files.
 std::uint64_t LiveFileBytes(rocksdb::DB& db);
 
+// RocksDB does not say which blob file is damaged, but it fails right after reading that file. So
+// the file system notes each thread's last table or blob file.
+void NoteDataFileAccess(std::string_view path);
+// Call it on the thread whose read or compaction has just failed.
+rocksdb::Status WithBlobFileName(const rocksdb::Status& status, const std::string& directory);
+
 }  // namespace decree::store

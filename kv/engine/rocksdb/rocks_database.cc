@@ -94,7 +94,7 @@ class CompactionDamage : public rocksdb::EventListener {
   explicit CompactionDamage(std::shared_ptr<RowsUse> use) : use_(std::move(use)) {}
 
   void OnCompactionCompleted(rocksdb::DB* db, const rocksdb::CompactionJobInfo& job) override {
-    ReportIfUnreadable(*use_, job.status, db->GetName());
+    ReportIfUnreadable(*use_, WithBlobFileName(job.status, db->GetName()), db->GetName());
   }
 
  private:

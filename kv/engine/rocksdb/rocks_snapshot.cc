@@ -28,12 +28,13 @@ void ReportSuspicion(RowsUse& use, const Error& error) {
 
 class RocksSnapshot : public SnapshotSource {
  public:
-  RocksSnapshot(std::string directory, std::shared_ptr<Files> files,
-                std::shared_ptr<BackgroundPool> removals, std::shared_ptr<RowsUse> use)
+  RocksSnapshot(std::string directory, const RocksDatabase& database,
+                std::shared_ptr<BackgroundPool> removals)
       : directory_(std::move(directory)),
-        filesystem_(std::move(files)),
+        origin_(database.path()),
+        filesystem_(database.files()),
         removals_(std::move(removals)),
-        use_(std::move(use)) {}
+        use_(database.use()) {}
   ~RocksSnapshot() override { DiscardStagedTree(*removals_, filesystem_, directory_); }
 
   Status ListFiles(const FileChecksums& sums) {
@@ -103,12 +104,13 @@ class RocksSnapshot : public SnapshotSource {
     if (read.bytes < file.bytes) return;
     if (read.sum.Get() != file.checksum) {
       ReportSuspicion(*use_, {Errc::kCorruption,
-                              directory_ + "/" + file.name + " does not match its checksum"});
+                              origin_ + "/" + file.name + " does not match its checksum"});
     }
     progress_.erase(file.name);
   }
 
   const std::string directory_;
+  const std::string origin_;  // the directory of the database
   const std::shared_ptr<Files> filesystem_;
   const std::shared_ptr<BackgroundPool> removals_;
   const std::shared_ptr<RowsUse> use_;
@@ -153,8 +155,7 @@ Result<std::shared_ptr<SnapshotSource>> FreezeRocks(RocksDatabase& database, Slo
   // goes is not among the files.
   const Result<FileChecksums> sums = ChecksumsOf(database.db(), directory);
   if (!sums) return sums.error();
-  auto snapshot = std::make_shared<RocksSnapshot>(directory, database.files(), std::move(removals),
-                                                  database.use());
+  auto snapshot = std::make_shared<RocksSnapshot>(directory, database, std::move(removals));
   if (const auto status = CreateCheckpoint(database, directory); !status.ok())
     return CheckpointError(database, status, directory);
   if (Status listed = snapshot->ListFiles(*sums); !listed) return listed.error();

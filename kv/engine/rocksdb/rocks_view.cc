@@ -29,7 +29,7 @@ constexpr std::uint64_t kMaxSkippedRows = 256;
 // follows reports it.
 Error ReadError(const rocksdb::Status& status, const RocksDatabase& database, ReadMode mode) {
   if (mode == ReadMode::kNonBlocking) return Errc::kBusy;
-  Error error = RocksError(status, database.path());
+  Error error = RocksError(WithBlobFileName(status, database.path()), database.path());
   database.use()->OnReadError(error);
   return error;
 }
