@@ -99,6 +99,7 @@ constexpr FormerFailure kFormerFailures[] = {
     {1'227'902'705, "the linearizability search tried every subset of equivalent open writes"},
     {3'400'117, "a local read ignored an overdue lock on a range"},
     {94, "the simulator's slow clock went back at each millisecond"},
+    {7'310'068, "a replica reopened without the promise that an overlapping opening had queued"},
 };
 
 TEST(SeedsTest, SeedsThatFailedOnceKeepEveryRule) {
