@@ -85,6 +85,20 @@ def test_a_compaction_finds_the_damage(cluster):
     _await_repairs(cluster, cluster.nodes[2:], 1)
 
 
+def test_a_table_that_is_cut_while_it_is_open_stops_no_node(cluster):
+    node = cluster.first(1)
+    lines = "".join(f"k{i}\t{random.randbytes(500).hex()}\n" for i in range(3000))
+    for _ in range(2):
+        cluster.cli("import", "--format", "tsv", "-", stdin=lines.encode()).check_returncode()
+        cluster.cli("compact").check_returncode()
+    table = _largest(node, 0, "sst")
+    put(node, "k1", b"new")
+    os.truncate(table, table.stat().st_size * 3 // 4 + 1)
+    compacted = cluster.cli("compact")
+    expect(compacted.returncode == 1 and node.alive(), compacted)
+    wait_until("the log names the table", lambda: str(table) in node.log(), 30)
+
+
 def test_the_only_copy_keeps_serving_its_other_keys(cluster):
     values = _filled(cluster, 1, 1)
     node = cluster.nodes[0]
@@ -97,7 +111,7 @@ def test_the_only_copy_keeps_serving_its_other_keys(cluster):
     failed = node.call("GET", f"/v1/kv/{lost[0]}")
     expect(str(blob).encode() in failed.body, failed.body)
     refused = node.call("PUT", f"/v1/kv/{lost[0]}", b"new")
-    expect(refused.status == 503 and b"damaged" in refused.body, refused)
+    expect(refused.status == 503 and str(blob).encode() in refused.body, refused.body)
     del values[lost[0]]
     _expect_values(cluster.nodes, values)
     checked = cluster.cli("check")

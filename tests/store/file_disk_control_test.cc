@@ -79,7 +79,7 @@ TEST_F(FileDiskControlTest, ARunningLogDoesNotRecoverAReplicaFromADamagedSegment
     std::string damaged = whole;
     damaged.at(1000) ^= 1;
     Overwrite(segment, damaged);
-    EXPECT_EQ(DescribeLog(disk->log(), Key(1, 1)), "!corruption");
+    EXPECT_THAT(DescribeLog(disk->log(), Key(1, 1)), testing::HasSubstr("!corruption: " + segment));
     Overwrite(segment, whole);
     EXPECT_EQ(disk->log().Recover(Key(1, 1)).value().votes.size(), slot_);
   }

@@ -71,7 +71,7 @@ class TableFile : public rocksdb::FSRandomAccessFile {
       }
     }
     *result = {scratch, done};
-    return rocksdb::IOStatus::OK();
+    return CheckEnd(offset + done, done < size);
   }
 
   rocksdb::IOStatus Prefetch(std::uint64_t offset, std::size_t size, const rocksdb::IOOptions&,
@@ -89,6 +89,16 @@ class TableFile : public rocksdb::FSRandomAccessFile {
   }
 
  private:
+  // Opening reads the footer, so a later read that ends sooner has found the file cut. RocksDB's
+  // readahead does not expect that, and fails an assertion.
+  rocksdb::IOStatus CheckEnd(std::uint64_t end, bool is_short) const {
+    const std::uint64_t known = known_bytes_;
+    if (!is_short && end > known) known_bytes_ = end;
+    if (!is_short || end >= known) return rocksdb::IOStatus::OK();
+    return rocksdb::IOStatus::Corruption(file_->path() + " has become shorter than " +
+                                         std::to_string(known) + " bytes");
+  }
+
   // Anything but a full read is left to the blocking read that follows: a page cache miss, an
   // error, or a file system without RWF_NOWAIT.
   rocksdb::IOStatus ReadCached(std::uint64_t offset, std::size_t size, rocksdb::Slice* result,
@@ -106,6 +116,7 @@ class TableFile : public rocksdb::FSRandomAccessFile {
   const std::shared_ptr<BlobOpenings> openings_;
   mutable std::atomic<int> opening_reads_{2};  // a blob file's header and footer
   mutable std::atomic<bool> opened_{false};
+  mutable std::atomic<std::uint64_t> known_bytes_{0};  // it has had at least so many
 };
 
 }  // namespace

@@ -94,7 +94,8 @@ void ClusterCompaction::OnResponse(Poll poll, const RpcResponse& response) {
   } else if (now - poll.last_response > kCompactResponseTimeout) {
     const bool absent = response.code == Errc::kStaleMap;
     return Finish(poll.index, kSkipped,
-                  node + (absent ? " has not opened the replica" : " is not responding"));
+                  node + (absent ? " has not opened the replica: " + response.detail
+                                 : std::string(" is not responding")));
   }
   poll.pause = std::clamp(poll.pause * 3 / 2, kMinCompactPollPause, kMaxCompactPollPause);
   Schedule(poll);

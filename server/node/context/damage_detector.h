@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <utility>
 
 #include "kv/engine/engine.h"
@@ -16,7 +17,8 @@ class DamageDetector {
                  std::function<void(const Error&)> on_damage)
       : context_(context), engine_(engine) {
     const auto post = context.OnWorker([this, report = std::move(on_damage)](const Error& error) {
-      if (std::exchange(damaged_, true)) return;
+      if (damage_) return;
+      damage_ = error;
       if (next_verify_ != kNever) next_verify_ = {};  // the last check is older than this error
       report(error);
     });
@@ -26,9 +28,10 @@ class DamageDetector {
     });
   }
 
-  bool damaged() const { return damaged_; }
+  bool damaged() const { return damage_.has_value(); }
+  const std::optional<Error>& damage() const { return damage_; }
   bool confirmed() const { return confirmed_; }  // the last Verify found a file unreadable or wrong
-  void MarkDamaged() { damaged_ = true; }
+  void MarkDamaged(const Error& error) { damage_ = error; }
 
   // Reads all files, unless it has done so recently. If they are whole, an earlier error was
   // transient, and the mark goes.
@@ -39,7 +42,7 @@ class DamageDetector {
     engine_.Verify(context_.OnWorker([this, began](const Status& whole) {
       constexpr int kRestPerWork = 50;
       next_verify_ = context_.Now() + 2s + kRestPerWork * (context_.Now() - began);
-      if (whole) damaged_ = false;
+      if (whole) damage_.reset();
       confirmed_ = !whole && (whole.error() == Errc::kIo || whole.error() == Errc::kCorruption);
     }));
   }
@@ -47,7 +50,7 @@ class DamageDetector {
  private:
   const ReplicaContext& context_;
   store::Engine& engine_;
-  bool damaged_ = false;
+  std::optional<Error> damage_;
   bool confirmed_ = false;
   Instant next_verify_;
 };

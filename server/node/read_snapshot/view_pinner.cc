@@ -68,7 +68,8 @@ void ViewPinner::Freeze(Then then, RpcReply&& reply) {
 }
 
 void ViewPinner::WhenApplied(Slot slot, Then then, RpcReply&& reply) {
-  if (host_.damage().damaged()) return reply({Errc::kCorruption, "the replica is damaged"});
+  if (const std::optional<Error>& damage = host_.damage().damage())
+    return reply({Errc::kCorruption, "the replica is damaged: " + damage->detail()});
   Await([this, slot] { return kv_.facts().applied >= slot; }, std::move(then), std::move(reply));
 }
 

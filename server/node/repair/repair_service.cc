@@ -59,7 +59,8 @@ void RepairService::OnOpened(ReplicaKey key, bool replaced) {
   const auto found = repairs_.find(key);
   if (found == repairs_.end()) return;
   if (!replaced) {
-    if (const auto host = hosts_.FindHost(key)) host->damage().MarkDamaged();
+    if (const auto host = hosts_.FindHost(key))
+      host->damage().MarkDamaged(found->second.controller.damage());
     OnOpening(key, nullptr);  // the damage may have been reported during this opening
     return CarryOut(found->second, found->second.controller.OnOpened());
   }

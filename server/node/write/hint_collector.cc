@@ -45,10 +45,11 @@ std::size_t HintCollector::Collect(WriteQueue& queue, std::size_t limit) {
 
 void HintCollector::RefuseUnreadable(WriteQueue& queue) {
   while (!commands_.empty() && commands_.front().unreadable) {
-    Pop(1);
     RpcResponse refusal = context_.AnswerFrame();
     refusal.code = Errc::kUnavailable;
-    refusal.detail = "the stored value is damaged on node " + ToString(context_.env().node());
+    refusal.detail = "the stored value is damaged on node " + ToString(context_.env().node()) +
+                     ": " + commands_.front().unreadable->detail();
+    Pop(1);
     queue.Take(0).reply.Send(std::move(refusal));
     on_read_();  // for the commands behind it
   }
@@ -86,7 +87,7 @@ void HintCollector::OnRead(std::uint64_t command, std::uint64_t head, const stor
   if (command >= popped_commands_) {
     Entry& entry = commands_.at(command - popped_commands_);
     --entry.pending_reads;
-    if (!row && !store::WouldBlock(row)) entry.unreadable = true;
+    if (!row && !store::WouldBlock(row)) entry.unreadable = row.error();
     if (const Result<RowHead> read = store::HeadOf(row)) heads_.at(head - popped_heads_) = *read;
   }
   on_read_();
