@@ -51,27 +51,25 @@ def draw_damage(planner):
             planner.nodes += 1
         else:
             then.remove("move")
-    return {"node": rng.randrange(12), "rows": rng.random() < 0.7, "state": state,
-            "then": tuple(then), "keys": (_draw_keys(planner), _draw_keys(planner))}
+    return {"rows": rng.random() < 0.7, "state": state, "then": tuple(then),
+            "keys_before": _draw_keys(planner), "keys_after": _draw_keys(planner)}
 
 
 class Incident:
     """What happens to one data directory. The public methods without arguments are the actions."""
 
-    def __init__(self, life, rng, node, keys):
-        self.life, self.store, self.rng, self.node = life, life.store, rng, node
-        self.disk = rng.choice(self.store.disks_of(node))
+    def __init__(self, life, rng, node, disk, keys):
+        self.life, self.store, self.rng = life, life.store, rng
+        self.node, self.disk = node, disk
         self.reported = False  # a request has failed because of damage to an only copy
-        self._keys = list(keys)
+        self._keys = keys
 
     def idle(self):
         with self.life.undisturbed_by_reads(self.rng):
             time.sleep(_IDLE_S)
 
     def write(self):
-        keys = self._keys.pop(0)
-        writes.sorted_batches(self.life, self.rng, keys, (800, 1200), self.rng.choice((63, 512)))
-        writes.deletes(self.life, self.rng, keys._replace(count=5), ascending=True)
+        _write(self.life, self.rng, self._keys)
 
     def start(self):
         damaged_node.start(self.store, self.node)
@@ -214,14 +212,35 @@ def _await_copies(store):
     checks.check_replicas(store)
 
 
-def _cause(incident, rows, state):
+def _write(life, rng, keys):
+    writes.sorted_batches(life, rng, keys, (800, 1200), rng.choice((63, 63, 512)))
+    writes.deletes(life, rng, keys._replace(count=5), ascending=True)
+
+
+def _change_files(life, rng, rows, keys):
+    """Writes and flushes. Returns a node, one of its disks, and what the files held before."""
+    store = life.store
+    if rng.random() < 0.2:  # so that small shards and the placement group have files too
+        operations.compact(life, rng)
+    disks = [(node, disk) for node in store.members for disk in store.disks_of(node)]
+    disks = disks if rows else [rng.choice(disks)]
+    copies = [harms.read_copies(disk / "rows" if rows else disk) for _, disk in disks]
+    _write(life, rng, keys)
+    # A backup adds a table to each replica that it reads, and a compaction replaces all tables.
+    flush = rng.choices(("backup", "compact", None), (8, 1.5, 0.5) if rows else (1, 1, 2))[0]
+    if flush == "backup":
+        store.run("backup", life.new_path("flush"))
+    elif flush:
+        operations.compact(life, rng)
+    # Until a flush, a replica may have no file at all.
+    weights = [0.1 + len(set(disk.glob("rows/*/*")) - older.keys())
+               for (_, disk), older in zip(disks, copies)]
+    (node, disk), older = rng.choices(list(zip(disks, copies)), weights)[0]
+    return node, disk, older
+
+
+def _cause(incident, rows, state, copies):
     life, store, node, rng = incident.life, incident.store, incident.node, incident.rng
-    if rng.random() < 0.25:  # so that small shards and the placement group have files too
-        incident.compact()
-    copies = harms.read_copies(incident.disk)
-    incident.write()
-    if rng.random() < 0.8:
-        incident.compact()
     if state == "restarted":
         incident.restart()
     _await_copies(store)
@@ -236,22 +255,27 @@ def _cause(incident, rows, state):
     life.replace_readers(kinds, rng)
 
 
-def damage(life, rng, node, rows, state, then, keys):
+def damage(life, rng, rows, state, then, keys_before, keys_after):
     store = life.store
-    incident = Incident(life, rng, store.member(node), keys)
+    node, disk, copies = _change_files(life, rng, rows, keys_before)
+    incident = Incident(life, rng, node, disk, keys_after)
     with store.disturbed():
-        _cause(incident, rows, state)
+        _cause(incident, rows, state, copies)
         if state in ("stopped", "killed"):
             incident.attempt(incident.start)
         for action in then:
-            if rng.random() < 0.4:
+            if rng.random() < 0.25:
                 incident.attempt(incident.read)
             incident.attempt(getattr(incident, action))
-        # A restart and a compaction bring out what open files and caches have hidden so far.
-        without_restart = [incident.await_repair] if rng.random() < 0.5 else []
-        for action in (incident.read, *without_restart, incident.restart, incident.read,
-                       incident.compact, incident.await_repair):
+        # These bring out what open files and caches have hidden so far.
+        last = [incident.compact, incident.restart]
+        incident.attempt(incident.read)
+        for action in last if rng.random() < 0.75 else last[::-1]:
+            if action == incident.restart and rng.random() < 0.4:  # a repair must not need it
+                incident.attempt(incident.await_repair)
             incident.attempt(action)
+            incident.attempt(incident.read)
+        incident.attempt(incident.await_repair)
         # Only a copy of a whole file shows damage to a part that no read needs.
         if not incident.reported and any(
                 not each.is_redundant and each.path.exists() for each in store.damages):

@@ -30,16 +30,18 @@ class Planner:
 
     def new_shape(self):
         rng = self.rng
-        # Only a store with peers can repair damage.
-        weights = (5, 2, 8, 1) if "damage" in self.features else (10, 2, 4, 1)
-        self.nodes = rng.choices((1, 2, 3, 4), weights)[0]
-        shards = rng.choices(("auto", 1, 2, 4, 8, 16), (4, 3, 4, 3, 1, 1))[0]
+        # Only peers can repair damage, and each replica is another chance to harm a file.
+        damage = "damage" in self.features
+        self.nodes = rng.choices((1, 2, 3, 4), (5, 2, 8, 1) if damage else (10, 2, 4, 1))[0]
+        shards = rng.choices(("auto", 1, 2, 4, 8, 16),
+                             (1, 1, 2, 4, 4, 2) if damage else (4, 3, 4, 3, 1, 1))[0]
         if self.shape and rng.random() < 0.6:  # the shards then stay near their thresholds
             shards = self.shape.shards
+        replicas = (1, 1, 2, 3) if "drains" in self.features else (1, 3, 3)
         self.shape = Shape(
             nodes=self.nodes, founded_together=self.nodes > 1 and rng.random() < 0.6,
             shards=shards,
-            replicas=rng.choice((1, 3, 3) if "drains" not in self.features else (1, 1, 2, 3)),
+            replicas=rng.choice(replicas + (3, 3) if damage else replicas),
             disks=rng.choices((1, 2), (4, 1))[0],
             memory=rng.choices((None, "128MiB", "256MiB"), (6, 2, 1))[0],
             link_error=(rng.choice(REFUSED_LINKS)
