@@ -16,10 +16,10 @@ _PLACEMENT = str(2**32 - 1)
 # A busy machine or a restart causes these.
 _TIMING_ALARMS = ("disk_slow", "link_slow", "node_slow", "node_unsteady")
 # After a restart, every database is as idle as after a wait.
-_STATES = {"running": 4, "restarted": 5, "idle": 0.5, "stopped": 1.5, "killed": 1.5}
+_STATES = {"running": 4, "restarted": 7, "idle": 0.5, "stopped": 1.5, "killed": 1.5}
 # action: (its probability, the feature that doubles it)
-_ACTIONS = {"write": (0.9, None), "idle": (0.35, "idle"), "compact": (0.1, "compactions"),
-            "restart": (0.15, "stops"), "kill": (0.15, "kills"), "move": (0.3, "drains"),
+_ACTIONS = {"write": (0.9, None), "compact": (0.1, "compactions"),
+            "restart": (0.1, "stops"), "kill": (0.1, "kills"), "move": (0.3, "drains"),
             "backup": (0.15, "backups"), "full_backup": (0.05, "backups"),
             "upload": (0.15, "locations")}
 
@@ -27,7 +27,7 @@ _ACTIONS = {"write": (0.9, None), "idle": (0.35, "idle"), "compact": (0.1, "comp
 def _draw_keys(planner):
     """Mostly enough to open the database of each shard."""
     shards = 1 if planner.shape.shards == "auto" else planner.shape.shards
-    count = planner.rng.choices((20, 200 * shards), (1, 5))[0]
+    count = planner.rng.choices((20, 200 * shards), (1, 8))[0]
     return planner.keys_to_write(count, data.SPREAD_FAMILIES)
 
 
@@ -35,23 +35,25 @@ def draw_damage(planner):
     rng, shape = planner.rng, planner.shape
     if not planner.take("damage", _MAX_STEPS):
         return None
+    # Damage outside rows/ often ends a life, so it mostly comes last.
+    rows = rng.random() < (0.85 if planner.take("early damage", _MAX_STEPS - 1) else 0.4)
     state = rng.choices(tuple(_STATES), _STATES.values())[0]
     then = [action for action, (chance, feature) in _ACTIONS.items()
             if rng.random() < chance * (2 if feature in planner.features else 1)]
     rng.shuffle(then)
-    # Idle time is most of a life, so it is rare where no database is open for writing.
-    if "idle" in then and (state != "running" and rng.random() < 0.9 or
-                           not planner.take("long idle", 1)):
-        then.remove("idle")
+    # Idle time is costly. It matters most for rows that are open for writing, which then close.
     if state == "idle" and not planner.take("long idle", 1):
         state = "restarted"
+    if rng.random() < (0.7 if rows and state == "running" else 0.04):
+        if planner.take("long idle", 1):
+            then.insert(rng.choice((0, rng.randint(0, len(then)))), "idle")
     if "move" in then and planner.nodes <= shape.replicas and shape.disks == 1:
         if planner.nodes < operations.MAX_NODES and rng.random() < 0.5:
             then.insert(then.index("move"), "join")
             planner.nodes += 1
         else:
             then.remove("move")
-    return {"rows": rng.random() < 0.7, "state": state, "then": tuple(then),
+    return {"rows": rows, "state": state, "then": tuple(then),
             "keys_before": _draw_keys(planner), "keys_after": _draw_keys(planner)}
 
 

@@ -98,10 +98,12 @@ _CHANGES = {"flip": _flip, "cut": _cut, "zero": _zero, "older": _put_back}
 
 def choose_harm(rng, path, older):
     """One that changes the file. `older` is its earlier content, or None."""
-    harms = ["remove", *(("flip", "cut", "zero") if path.stat().st_size else ())]
+    weights = {"remove": 1}  # the easiest to notice
+    if path.stat().st_size:
+        weights.update(flip=2, cut=2, zero=2)
     if older is not None and older != path.read_bytes():
-        harms += ["older", "older"]  # few files ever change
-    return rng.choice(harms)
+        weights.update(older=4)  # few files ever change
+    return rng.choices(tuple(weights), weights.values())[0]
 
 
 def _unshare(path):

@@ -17,7 +17,7 @@ TIMEOUT = "30s"  # of one attempt
 DEADLINE_S = 240  # of all attempts, or of a wait
 # While an only copy is damaged, its error is due at once.
 _TIMEOUT_WITH_DAMAGE = "1s"
-_DEADLINE_WITH_DAMAGE_S = 30
+_DEADLINE_WITH_DAMAGE_S = 20
 RECOVERY_S = 3  # for so long after a disturbance, a request may still fail with any error
 _RETRYABLE_STATUSES = (429, 503, 504)
 _RETRYABLE_EXITS = (5, 6)
