@@ -4,15 +4,16 @@ import os
 import random
 import subprocess
 import sys
+from pathlib import Path
 
 from harness import Failure, expect
 from load import kv
-from stress_lib import checks, data, locations, operations, writes
+from stress_lib import checks, damage, data, harms, locations, operations, writes
 from stress_lib.life import Life
 from stress_lib.model import Expiry, History, Interval, Model, count_bounds, differences
 from stress_lib.plan import Plan, make_plan
 from stress_lib.steps import STEPS
-from stress_lib.store import Shape
+from stress_lib.store import DamageReported, Shape
 
 _KEY = "a/0000003"
 
@@ -74,6 +75,72 @@ def test_a_failed_disk_or_an_exit_is_noticed(cluster):
         _expect_failure("the reason", checks.check_disks, life.store)
         node.kill()
         _expect_failure("node 1 exited", checks.check_count, life.store, life.history)
+
+
+def test_each_harm_changes_the_file_and_no_other_link_to_it(cluster):
+    path, link = Path(cluster.path("file")), Path(cluster.path("link"))
+    content, rng = bytes(range(1, 256)), random.Random(1)
+    link.write_bytes(content)
+    done = set()
+    for _ in range(100):
+        path.unlink(missing_ok=True)
+        os.link(link, path)
+        how = harms.choose_harm(rng, path, b"older")
+        harms.harm(rng, path, how, b"older")
+        expect(how == "remove" or path.read_bytes() != content, f"{how} has changed nothing")
+        expect(link.read_bytes() == content, f"{how} has changed the other link")
+        done.add(how)
+    expect(done == {"flip", "cut", "zero", "remove", "older"}, done)
+
+
+def test_many_files_of_one_kind_do_not_hide_another(_):
+    files = [Path("CURRENT"), *(Path(f"{number:06}.sst") for number in range(100))]
+    rng = random.Random(1)
+    count = sum(harms.choose_files(rng, files, 1) == files[:1] for _ in range(200))
+    expect(70 < count < 130, f"the single file was chosen {count} times of 200")
+
+
+def test_an_error_must_name_the_damaged_file(_):
+    for path, how, text, is_named in (
+            ("rows/0-1/MANIFEST-5", "cut", "in /d/rows/0-1/MANIFEST-5.", True),
+            ("rows/0-1/MANIFEST-5", "cut", "in /d/rows/0-1/MANIFEST-51", False),
+            ("rows/0-1/MANIFEST-5", "cut", "/d/rows/0-1: corrupt", False),
+            ("rows/0-1/9.sst", "remove", "/d/rows/0-1: corrupt", True),
+            ("rows/0-1/9.sst", "remove", "/d/rows/0-12: corrupt", False),
+            ("meta/4.log", "cut", "/d/meta: records are lost", True),
+            ("IDENTITY", "remove", "/d: no IDENTITY", True),
+            ("LOCK", "remove", "/d/rows/0-1: corrupt", False)):
+        harmed = harms.Damage(None, Path("/d"), Path("/d", path), how, False)
+        expect(harmed.is_named_in(text) == is_named, f"{how} {path}: {text}")
+
+
+def test_only_an_exit_that_names_the_damaged_file_is_excused(cluster):
+    with _filled_life(cluster) as life:
+        store, node = life.store, life.store.members[0]
+        disk, rng = Path(node.folder), random.Random(1)
+
+        def record(name):
+            store.damages = [harms.Damage(node, disk, disk / name, "cut", False)]
+        record("IDENTITY")
+        node.kill()
+        _expect_failure("exited with -9", store.expect_running)
+        harms.harm(rng, disk / "IDENTITY", "zero")
+        store.spawn(node)
+        node.ended()
+        with contextlib.suppress(DamageReported):
+            store.expect_running()
+            raise Failure("the exit was not noticed")
+        record("log/1.log")
+        _expect_failure("no error names a damaged file", store.expect_running)
+
+
+def test_keys_are_read_one_by_one_beside_a_damaged_only_copy(cluster):
+    with _filled_life(cluster) as life:
+        store, node, rng = life.store, life.store.members[0], random.Random(1)
+        store.request("DELETE", kv(_KEY), statuses=(204,))
+        disk = Path(node.folder)
+        store.damages = [harms.Damage(node, disk, disk / "rows/1-1/9.sst", "cut", False)]
+        _expect_failure("gets: found 0 keys", damage.Incident(life, rng, node, disk, None).read)
 
 
 def test_a_read_beside_a_write_may_see_each_key_before_or_after_it(_):

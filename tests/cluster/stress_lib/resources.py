@@ -15,8 +15,9 @@ def check_memory(store):
     for node in store.members if store.shape.memory else ():
         peak = node.peak_memory()
         limit = int(store.shape.memory.removesuffix("MiB")) * data.MIB
-        expect(peak is None or peak <= limit,
-               f"node {node.number} took {peak / data.MIB:.0f} MiB of {store.shape.memory}")
+        if peak is not None:
+            expect(peak <= limit,
+                   f"node {node.number} took {peak / data.MIB:.0f} MiB of {store.shape.memory}")
 
 
 def _incompressible_bytes(model):

@@ -191,7 +191,7 @@ class Store(Cluster):
 
     def _timeout(self, wanted):
         """A read of a damaged only copy waits for a repair until its timeout."""
-        return _TIMEOUT_WITH_DAMAGE if wanted == TIMEOUT and self._only_copies() else wanted
+        return _TIMEOUT_WITH_DAMAGE if self._only_copies() else wanted
 
     def _deadline_s(self):
         return min(DEADLINE_S, _DEADLINE_WITH_DAMAGE_S) if self._only_copies() else DEADLINE_S
