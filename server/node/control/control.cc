@@ -334,6 +334,7 @@ void Control::Stop(Duration grace, std::function<void()> done) {
   const Instant deadline = node_->control_executor().Now() + grace;
   HandOver(grace, [this, deadline, done = std::move(done)] {
     clocks_.Stop();
+    maps_.SaveAtStop();
     // The node's own requests must end while its replicas are still open.
     const auto requests = [](Worker& worker) { return worker.router().under_way(); };
     AwaitZero(requests, deadline, [this, done](std::size_t) {

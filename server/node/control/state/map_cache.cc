@@ -38,6 +38,14 @@ std::string MapCache::AddressOf(NodeId node) const {
   return address != nullptr ? address->rpc : std::string();
 }
 
+void MapCache::SaveAtStop() {
+  DECREE_CHECK(node_.stopping);
+  if (!map_) return;
+  for (Catalog* catalog : catalogs_.Working()) {
+    if (disks_[catalog].version != map_->version) Save(*catalog);
+  }
+}
+
 // A disk that is still saving is skipped, so that maps do not pile up behind a sync that hangs.
 void MapCache::SaveLater() {
   if (std::exchange(timer_set_, true)) return;

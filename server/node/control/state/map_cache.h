@@ -2,7 +2,7 @@
 //
 // A restart needs only the addresses and the placement group, so a change of those is saved at
 // once. The shards' entries are hints, and moves change them many times a second; they are saved at
-// most once a second.
+// most once a second, and at a stop.
 #pragma once
 
 #include <cstddef>
@@ -33,6 +33,8 @@ class MapCache {
   [[nodiscard]] std::shared_ptr<const ShardMap> map() const { return map_; }  // null: none yet
   [[nodiscard]] std::string AddressOf(NodeId node) const;  // empty: not in the map
   void Offer(ShardMap map);  // ignored unless it is newer and of this cluster
+  // Queues what is not saved yet. The next start decides by it whether a disk is missing.
+  void SaveAtStop();
   // Every working disk has finished its first attempt to save a map.
   [[nodiscard]] bool saved() const { return saved_; }
 
