@@ -1,5 +1,6 @@
 # One Decree node, built from this checkout:
 #   docker build -t decree .
+#   docker run --rm -v decree:/var/lib/decree decree --init    (once, for a new cluster)
 #   docker run -p 127.0.0.1:4740:4740 -p 127.0.0.1:4780:4780 -v decree:/var/lib/decree decree
 FROM debian:12-slim AS build
 COPY scripts/install-deps.sh /source/scripts/

@@ -2,6 +2,7 @@
 #   docker compose up -d          starts them
 #   docker compose up -d node4    adds a fourth
 #   docker compose --profile grow down --volumes    removes all nodes and their data
+# DECREE_BOOTSTRAP_EXPECT forms the cluster, so no node needs --init.
 x-node: &node
   image: decree-node  # node1 builds it
   pull_policy: never

@@ -156,7 +156,8 @@ def main(build: Path, output: Path) -> None:
         for component in COMPONENTS:
             run("cmake", "--install", build, "--prefix", root, "--component", component)
         glibc = oldest_glibc(bundle(root, prefix, libraries, private_names(own_libraries)))
-        adapt_service(root / "lib/systemd/system/decreed.service")
+        for unit in ("decreed.service", "decreed-init.service"):
+            adapt_service(root / "lib/systemd/system" / unit)
         refuse_debug_mode(root / "include/decree/types.h")
         copy_licences(prefix, libraries, root / "share/licenses")
         copy_manual(SOURCE, root)

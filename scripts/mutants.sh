@@ -69,6 +69,7 @@ declare -A tests=(
   [REPAIR_NEEDS_CURRENT_SOURCE]=${scenario/SplitScenario/Each/LastGoodReplica}*Apply_2Nodes_1Behind
   [VOTES_BEFORE_TRANSFER_KEPT]=${node}LostRowsTest.VotesFromBefore*
   [DAMAGED_REPLICA_TRIMS_LOG]=${scenario/Split/Repair}ASoleVoter*
+  [MOUNT_POINT_ADOPTED]=${node}MissingDiskCheckTest.*
   [RESTORE_WAIT_FORGOTTEN]=${scenario/Split/BackupAlarm}TheEndOfTheWait*
   [NEW_LEADER_RAISES_BACKUP_ALARM]=${scenario/Split/BackupAlarm}ANewLeader*
   [BACKUP_FLAG_DROPPED]=${scenario/Split/BackupAlarm}ALeaderWithout*

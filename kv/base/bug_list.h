@@ -485,6 +485,8 @@
       "the read snapshot of a tag does not wait for a prepared write")                            \
   BUG(SNAPSHOT_LOSES_SPLIT_ROWS, "test", "server/node/read_snapshot/view_pinner.cc",              \
       "a split's compaction removes rows that a read snapshot needs (X28)")                       \
+  BUG(MOUNT_POINT_ADOPTED, "test", "server/node/control/startup/missing_disk_check.cc",           \
+      "an empty directory becomes a disk while the only copy of a shard is missing")              \
   BUG(RESTORE_WAIT_FORGOTTEN, "test", "server/node/control/state/backup_monitor.cc",              \
       "a node that restarts waits for restore_if_new again")                                      \
   BUG(NEW_LEADER_RAISES_BACKUP_ALARM, "test", "server/node/control/state/backup_monitor.cc",      \

@@ -91,6 +91,7 @@ if(TARGET decreed)
   install(FILES ${PROJECT_SOURCE_DIR}/server/packaging/decreed.8
     DESTINATION ${CMAKE_INSTALL_MANDIR}/man8 COMPONENT decree_server)
   install(FILES ${PROJECT_SOURCE_DIR}/server/packaging/decreed.service
+    ${PROJECT_SOURCE_DIR}/server/packaging/decreed-init.service
     DESTINATION lib/systemd/system COMPONENT decree_server)
   install(FILES ${PROJECT_SOURCE_DIR}/server/packaging/decreed.env
     ${PROJECT_SOURCE_DIR}/server/packaging/alerts.yaml

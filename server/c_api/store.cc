@@ -32,6 +32,13 @@ int decree_open(const char* directory, const char* const* settings, decree_t** d
   });
 }
 
+int decree_init(const char* directory, const char* const* settings, decree_error_t** error) {
+  return Guard(Effect::kWrite, error, [&]() -> Status {
+    auto options = ParseSettings(directory, settings);
+    return options ? Node::Init(std::move(*options)) : options.error();
+  });
+}
+
 int decree_recover(const char* directory, const char* const* settings, uint32_t flags,
                    char** report, decree_error_t** error) {
   SetOutput(report, nullptr);

@@ -40,6 +40,7 @@ struct Flags {
   std::string config_file;
   bool print_config = false;
   bool check_config = false;
+  bool init = false;
   std::string recover;
   std::string lost;
   std::string left;
@@ -115,6 +116,13 @@ void AddFlags(CLI::App& app, Flags& flags, std::map<std::string, bool>& switches
   app.add_flag("--check-config", flags.check_config,
                "Check the settings and their files, then exit: 0 if valid, else 2.");
   AddRecoveryFlags(app, flags);
+  // It is no setting: in a file or a variable, it would outlast the data that it has created.
+  app.add_flag("--init", flags.init,
+               WrapHelp("Create a new cluster of one node in empty directories, then exit. Needed "
+                        "once for an address other than loopback, unless --join or "
+                        "--bootstrap-expect is given."))
+      ->group("Cluster")
+      ->excludes("--recover", "--print-config", "--check-config");
   app.set_version_flag("--version", "decreed " DECREE_VERSION);
 }
 
@@ -365,6 +373,7 @@ ConfigOutcome LoadSettings(Flags flags, const Environment& environment) {
   ConfigOutcome outcome;
   outcome.run = true;
   outcome.config = std::move(*config);
+  outcome.config.server.init = flags.init;
   outcome.config.config_file = flags.config_file;
   outcome.config.recover = flags.recover;
   outcome.config.lost = flags.lost;

@@ -44,6 +44,7 @@ class Daemon {
         log_(OpenDaemonLog(config_.log_format, config_.log_level)) {}
 
   int Run();
+  int Init();
 
  private:
   int Serve();
@@ -155,6 +156,19 @@ int Daemon::Run() {
         given + " is ignored: " + why + ", and the setting applies only to a new cluster");
   }
   return Serve();
+}
+
+int Daemon::Init() {
+  for (const std::string& warning : config_.warnings) Log(LogLevel::kWarn, warning);
+  net::ServerOptions options = config_.server;
+  options.log = log_;
+  options.on_fatal = [log = log_](const std::string& reason) { log(LogLevel::kError, reason); };
+  const Result<ClusterId> cluster = net::Server::Init(std::move(options));
+  if (!cluster) return Fail("cannot create a store", cluster.error());
+  std::fputs(EscapeControls(WarnOfOtherOwners(config_.server.dirs)).c_str(), stderr);
+  Log(LogLevel::kInfo, "created cluster " + ClusterName(*cluster) + " in " +
+                           config_.server.dirs.front() + "; now start the node without --init");
+  return 0;
 }
 
 int Daemon::Serve() {
@@ -310,7 +324,9 @@ int Main(std::vector<std::string> arguments) {
     std::fputs(EscapeControls(recovered.text).c_str(), recovered.exit_code == 0 ? stdout : stderr);
     return recovered.exit_code;
   }
-  return Daemon(std::move(arguments), std::move(outcome.config)).Run();
+  const bool init = outcome.config.server.init;
+  Daemon daemon(std::move(arguments), std::move(outcome.config));
+  return init ? daemon.Init() : daemon.Run();
 }
 
 }  // namespace

@@ -31,6 +31,9 @@ std::string HintForName(std::string name, const std::vector<std::string>& known,
                         std::string (*spell)(const std::string&)) {
   name = AsciiLower(std::move(name));
   std::ranges::replace(name, '_', '-');
+  if (name == "init" && std::ranges::count(known, name) == 0) {
+    return "; run decreed once with the flag --init instead";
+  }
   std::string meant;
   for (const auto& [synonym, setting] : kSettingSynonyms) {
     if (synonym == name) meant += (meant.empty() ? "" : " or ") + spell(std::string(setting));

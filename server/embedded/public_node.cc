@@ -190,6 +190,17 @@ Result<std::unique_ptr<Node>> Node::Open(NodeOptions options) {
   return node;
 }
 
+Status Node::Init(NodeOptions options) {
+  if (const Status possible = OpenStore::CheckProcess(); !possible) return possible;
+  if (const Status resolved = MakePathsAbsolute(options); !resolved) return resolved;
+  ResumeForExitHandler();
+  const OpenStore counted;
+  const Result<ClusterId> created = net::Server::Init(ToServerOptions(std::move(options)));
+  if (!created) return created.error();
+  OpenStore::OnDatabasesOpened();
+  return {};
+}
+
 Result<RecoveryReport> Node::Recover(const std::vector<std::string>& dirs, RecoverOptions options) {
   if (dirs.empty()) {
     return Error(Errc::kInvalidArgument, "a recovery needs at least one directory (dirs)");

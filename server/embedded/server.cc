@@ -10,8 +10,7 @@
 #include <utility>
 
 #include "kv/base/utf8.h"
-#include "kv/engine/rocksdb/file_disk.h"
-#include "kv/fs/file_limit.h"
+#include "server/embedded/data_directories.h"
 #include "server/net/acceptor.h"
 #include "server/net/auth/guard.h"
 #include "server/net/backup_config.h"
@@ -31,6 +30,7 @@ namespace {
 
 constexpr Duration kCloseMargin = 5s;   // beyond the grace, for the node to answer
 constexpr Duration kFlushAnswers = 1s;  // beyond the grace, for the last answers to be written
+constexpr Duration kInitGrace = 10s;
 constexpr std::size_t kMostWorkers = 1024;
 constexpr Duration kFatalCheck = 100ms;  // how soon a wait notices that the workers have stopped
 
@@ -162,6 +162,11 @@ Status CheckOptions(const ServerOptions& options) {
     const auto parsed = ParseHostPort(address);
     if (!parsed) return BadOption("join: " + parsed.error().detail());
   }
+  if (options.init && !options.join.empty()) {
+    return BadOption(
+        "init creates a new cluster, so it cannot be combined with join; a node that joins, or "
+        "forms a cluster by bootstrap-expect, needs no init");
+  }
   if (options.bootstrap_expect > 1 && options.join.empty()) {
     return BadOption("bootstrap-expect requires join with the addresses of the other nodes");
   }
@@ -259,39 +264,11 @@ struct Server::Impl {
   std::atomic<bool> writes_abandoned{false};  // by Stop, so their failure is not fatal
 };
 
-// What opens is used; the node decides whether it can do without the rest. A directory that another
-// process uses, or a newer Decree has used, is no broken disk but a mistake, and so are too few
-// open files.
 Status Server::Impl::OpenDisks() {
-  std::vector<Error> errors;
-  const std::uint64_t for_rows = DescriptorsForRows(store::OpenFileLimit());
-  for (const std::string& path : options.dirs) {
-    store::FileDiskOptions disk;
-    disk.path = path;
-    disk.block_cache_bytes = memory.block_cache_bytes;
-    disk.write_buffer_bytes = memory.write_buffer_bytes;
-    disk.cache_charge_bytes = memory.cache_charge_bytes;
-    disk.only_disk = options.dirs.size() == 1;
-    disk.open_files = std::max<std::uint64_t>(1, for_rows / options.dirs.size());
-    disk.log = options.log;
-    auto opened = store::OpenFileDisk(std::move(disk));
-    if (opened) {
-      disks.push_back(std::move(*opened));
-    } else if (opened.error() == Errc::kLocked || opened.error() == Errc::kBusy ||
-               opened.error() == Errc::kImpossible) {
-      return opened.error();
-    } else {
-      errors.push_back(opened.error());
-    }
-  }
-  if (errors.empty()) return {};
-  if (disks.empty()) return node::WithRecoveryAdvice(errors.front());
-  lost_disk = errors.front();
-  for (const Error& error : errors) {
-    const std::string reason = node::WithRecoveryAdvice(error).ToString();
-    if (options.log)
-      options.log(LogLevel::kError, "skipping an unusable data directory: " + reason);
-  }
+  Result<DataDirectories> opened = OpenDataDirectories(options, memory);
+  if (!opened) return opened.error();
+  disks = std::move(opened->disks);
+  lost_disk = std::move(opened->lost_disk);
   return {};
 }
 
@@ -303,7 +280,10 @@ void Server::Impl::LookForIdentity() {
   }
 }
 
+// Without ports, no client can write before the store's first real start. That start registers the
+// node's addresses, as after any change of them.
 Status Server::Impl::BindPorts() {
+  if (options.init) return {};
   if (options.listen) {
     auto acceptor = Acceptor::Bind(runtime, *options.listen, options.log, 0, guard.get());
     if (!acceptor) return acceptor.error();
@@ -564,6 +544,16 @@ Result<std::unique_ptr<Server>> Server::Open(ServerOptions options) {
   }
   if (!outcome->status) return outcome->status.error();
   return server;
+}
+
+// The node runs until it has saved a shard map, so that the next start knows all of its disks.
+Result<ClusterId> Server::Init(ServerOptions options) {
+  options.init = true;
+  const auto server = Open(std::move(options));
+  if (!server) return server.error();
+  const ClusterId cluster = (*server)->core().cluster();
+  (*server)->Stop(kInitGrace);
+  return cluster;
 }
 
 void Server::Start(std::function<void(Status)> ready) { impl_->Start(std::move(ready)); }

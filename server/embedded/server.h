@@ -39,6 +39,7 @@ struct ServerOptions {
   std::uint32_t shards = 64;   // new cluster only
   std::uint32_t replicas = 3;  // new cluster only
   std::uint32_t bootstrap_expect = 0;
+  bool init = false;  // see Server::Init
   FormatLevel format_level = kNewestFormatLevel;  // new cluster only
   std::size_t workers = 0;       // 0: half of the cores
   TlsFiles tls;                  // with a CA, whoever comes must show a certificate or a token
@@ -78,6 +79,10 @@ class Server {
   // Create, Start, and waits until the node is registered and serves. Errors name the thing: the
   // directory (kLocked, kCorruption, kIo), the port (kIo: in use), the cluster (kWrongCluster).
   static Result<std::unique_ptr<Server>> Open(ServerOptions options);
+
+  // Founds a cluster of one node in empty directories, and closes it. It binds no port.
+  // kPreconditionFailed: they hold a store, which is not changed.
+  static Result<ClusterId> Init(ServerOptions options);
 
   // Opens the disks and binds the ports; nothing runs yet.
   static Result<std::unique_ptr<Server>> Create(ServerOptions options);

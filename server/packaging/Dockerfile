@@ -1,5 +1,6 @@
 # One Decree node, installed from the packages built by `cpack`:
 #   docker build -t decree -f server/packaging/Dockerfile build/packages
+#   docker run --rm -v decree:/var/lib/decree decree --init    (once, for a new cluster)
 #   docker run -p 127.0.0.1:4740:4740 -p 127.0.0.1:4780:4780 -v decree:/var/lib/decree decree
 FROM debian:12-slim
 COPY decree-server_*.deb decree-tools_*.deb /tmp/

@@ -89,7 +89,7 @@ spec:
             # Against DNS rebinding. Add the names of an Ingress or of another cluster domain.
             - --allowed-hosts=decree-client,decree-client.$(NAMESPACE),decree-client.$(NAMESPACE).svc,decree-client.$(NAMESPACE).svc.cluster.local,decree,decree.$(NAMESPACE),decree.$(NAMESPACE).svc,decree.$(NAMESPACE).svc.cluster.local,$(POD).decree,$(POD).decree.$(NAMESPACE),$(POD).decree.$(NAMESPACE).svc,$(POD).decree.$(NAMESPACE).svc.cluster.local
             - --join=decree-0.decree.$(NAMESPACE).svc:4740,decree-1.decree.$(NAMESPACE).svc:4740,decree-2.decree.$(NAMESPACE).svc:4740
-            - --bootstrap-expect=3
+            - --bootstrap-expect=3  # so no pod needs --init; never run that in an init container
           ports:
             - {name: rpc, containerPort: 4740}
             - {name: http, containerPort: 4780}

@@ -30,7 +30,8 @@ def start(cluster, network, versions):
     hurtable(cluster, network)
     for number in range(1, NODES + 1):
         join = [f"{first.host}:{first.rpc}" for first in cluster.nodes[:1]]
-        node = cluster.new_node("--versions", str(versions), *(["--join"] + join if join else []))
+        entry = ["--join", *join] if join else ["--bootstrap-expect", "1"]
+        node = cluster.new_node("--versions", str(versions), *entry)
         node.start(60)
     cluster.wait_healthy(HEALTHY_WITHIN)
 

@@ -94,13 +94,23 @@ class Node:
         self.serving = False  # its ports are known and open
         self.preexec = die_with_parent
         self.environment = {}  # beside our own
+        self.needs_init = False  # before its first start, unless it then has --join
 
     def command(self):
         return [*(self.cluster.decreed or [self.program]), "--data", self.folder,
                 "--listen", f"{self.host}:{self.rpc}", "--http", f"{self.host}:{self.http}",
                 "--ports-file", self.ports_path, *self.flags]
 
+    def init(self, *flags):
+        """Runs decreed --init with the node's flags, and returns the finished process."""
+        return subprocess.run([*self.command(), *flags, "--init"], stdin=subprocess.DEVNULL,
+                              capture_output=True, timeout=60, check=False)
+
     def spawn(self):
+        if self.needs_init and "--join" not in self.flags:
+            done = self.init()
+            expect(done.returncode == 0, f"{done}")
+        self.needs_init = False
         if os.path.exists(self.ports_path):
             os.unlink(self.ports_path)
         if self.host == "127.0.0.1":

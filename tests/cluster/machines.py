@@ -24,6 +24,7 @@ def _outfit(node, library, network):
         node.host = network.address(node.number)
         node.preexec = lambda: (network.move_to(node.number), die_with_parent())
         node.flags.append("--insecure")
+        node.needs_init = node.number == 1 and not node.cluster.decreed
 
 
 def set_faults(node, sync_delay_us=0, sync_fails=0, wall_offset_s=0, boot_rate_ppm=0):

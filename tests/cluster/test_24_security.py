@@ -183,7 +183,9 @@ def test_an_open_address_with_tls_needs_no_insecure(cluster):
     half.spawn()
     expect(half.ended() == 2, "encrypted alone is not enough: everybody could come in")
     expect("--auth-file" in half.log(), f"and the error says what is missing: {half.log()}")
-    expect(start(*ca.flags("node")).start().call("GET", "/readyz").status == 200, "protected")
+    protected = start(*ca.flags("node"))
+    protected.needs_init = True
+    expect(protected.start().call("GET", "/readyz").status == 200, "protected")
 
 
 def test_https_for_curl_and_browsers_that_have_no_certificate(cluster):

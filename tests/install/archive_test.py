@@ -156,9 +156,11 @@ class ArchiveTest(unittest.TestCase):
         unit = (self.prefix / "lib/systemd/system/decreed.service").read_text()
         self.assertIn("\nExecStart=decreed\n", unit)
         self.assertNotIn("=man:", unit)
+        init = (self.prefix / "lib/systemd/system/decreed-init.service").read_text()
+        self.assertIn("\nExecStart=decreed --init\n", init)
         manual = (SOURCE / "docs/installation.md").read_text()
         copied = re.findall(r"cp /opt/decree/(\S+)", manual)
-        self.assertEqual([(self.prefix / name).is_file() for name in copied], [True, True])
+        self.assertEqual([(self.prefix / name).is_file() for name in copied], [True] * 3)
 
     @unittest.skipUnless(os.geteuid() == 0, "chroot needs root")
     def test_a_root_with_only_glibc(self):

@@ -107,7 +107,8 @@ def use(machine, source):
 
 
 def verify_unit(machine):
-    said = machine.run("systemd-analyze", "verify", "--man=no", "decreed.service").strip()
+    said = machine.run("systemd-analyze", "verify", "--man=no", "decreed.service",
+                       "decreed-init.service").strip()
     if said:
         sys.exit(f"systemd-analyze: {said}")
 

@@ -15,6 +15,7 @@ import time
 
 WANTED = {
     "decree-server": ["usr/bin/decreed", "usr/lib/systemd/system/decreed.service",
+                      "usr/lib/systemd/system/decreed-init.service",
                       "usr/share/man/man8/decreed.8",
                       "usr/share/doc/decree-server/examples/decreed.env",
                       "usr/share/doc/decree-server/examples/alerts.yaml",

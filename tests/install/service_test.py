@@ -8,8 +8,8 @@ import unittest
 from dockerfile import PACKAGING
 
 
-def unit_settings():
-    with open(os.path.join(PACKAGING, "decreed.service"), encoding="utf-8") as file:
+def unit_settings(name="decreed.service"):
+    with open(os.path.join(PACKAGING, name), encoding="utf-8") as file:
         return dict(line.strip().split("=", 1) for line in file
                     if "=" in line and not line.startswith("#"))
 
@@ -42,6 +42,15 @@ class ServiceTest(unittest.TestCase):
         self.assertNotIn("DynamicUser", unit)  # It would make systemd rename the directory.
         self.assertEqual((unit["StateDirectory"], unit["ProtectSystem"], unit["RemoveIPC"]),
                          ("decree", "strict", "yes"))
+
+    def test_init_creates_the_store_of_the_service_and_never_runs_by_itself(self):
+        service, init = unit_settings(), unit_settings("decreed-init.service")
+        self.assertEqual(init["ExecStart"], service["ExecStart"] + " --init")
+        for name in ("Environment", "EnvironmentFile", "User", "StateDirectory", "UMask",
+                     "LimitNOFILE"):
+            self.assertEqual(init[name], service[name])
+        self.assertNotIn("WantedBy", init)
+        self.assertNotIn("init", " ".join(service.values()))
 
     def test_an_existing_user_is_kept(self):
         self.assertNotIn("useradd", postinst_commands(user_exists=True))

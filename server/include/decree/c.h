@@ -186,6 +186,10 @@ void decree_error_free(decree_error_t* error);
 // NULL-terminated array of "name=value" strings, such as "shards=4"; docs/c-api.md lists them.
 int decree_open(const char* directory, const char* const* settings, decree_t** db,
                 decree_error_t** error);
+// Creates a new store and closes it; the arguments are as for decree_open. A store with an address
+// other than loopback needs this once, unless it has `join` or `bootstrap_expect`. Until then,
+// decree_open returns DECREE_NOT_FOUND. DECREE_PRECONDITION_FAILED: a store exists already.
+int decree_init(const char* directory, const char* const* settings, decree_error_t** error);
 // Saves what can be saved of a closed store without peers that has damaged files. `directory` and
 // `settings` are as for decree_open. Without DECREE_ACCEPT_LOSS in `flags` it changes nothing.
 // `report` may be NULL, and receives a text that names what is lost.

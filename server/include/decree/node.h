@@ -75,7 +75,8 @@ struct NodeOptions {  // only `dirs` is needed
   // seconds. One node that says never keeps its shards awake.
   std::chrono::milliseconds sleep_after{10'000};
 
-  // `listen` addresses of other nodes. Empty with empty directories: a new cluster of one node.
+  // `listen` addresses of other nodes. Empty with empty directories: a new cluster of one node,
+  // which needs Node::Init if other machines can reach it.
   std::vector<std::string> join{};
   // How long Open waits to be taken in by one of them. Zero: as long as it takes.
   std::chrono::milliseconds join_timeout{60'000};
@@ -200,7 +201,15 @@ class Node {
   // joining node waits for the cluster, and returns kUnavailable on timeout: try again with the
   // same directories. kLocked: another process has the directory. kWrongCluster: it belongs to
   // another cluster. kCorruption, kIo, kNoSpace name the file; kInvalidArgument the option.
+  // kNotFound: a directory is empty while the only copy of a shard is missing, as with an unmounted
+  // disk; or the store needs Init.
   static Result<std::unique_ptr<Node>> Open(NodeOptions options);
+
+  // Creates a new store and closes it, as `decreed --init` does. A store with an address other than
+  // loopback needs this once, unless it has `join` or `bootstrap_expect`. Do not call it at every
+  // start: a node that has lost its data would then found a second cluster. It binds no port.
+  // kPreconditionFailed: a store exists, and was not changed. kInvalidArgument: `join` is set.
+  static Status Init(NodeOptions options);
 
   // Saves what can be saved of a closed store without peers that has damaged files, as `decreed
   // --recover all` does. `dirs` are as in NodeOptions. It reads every file. kLocked: the store is

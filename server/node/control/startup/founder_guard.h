@@ -3,7 +3,7 @@
 //
 // A claim counts only while the new cluster has one node, is ten minutes old at most and has not
 // restarted. So no stray node can stop an established cluster. With --bootstrap-expect, the
-// operator has asked for a new cluster, and no claim counts.
+// operator has asked for a new cluster, and no claim counts. The same holds after --init.
 #pragma once
 
 #include <functional>
