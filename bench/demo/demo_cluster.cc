@@ -1,7 +1,7 @@
 #include "bench/demo/demo_cluster.h"
 
+#include <algorithm>
 #include <fstream>
-#include <iterator>
 #include <thread>
 
 #include "client/cli/commands/stall_reporter.h"
@@ -15,9 +15,14 @@ constexpr std::chrono::seconds kStartPatience{60};
 constexpr std::chrono::seconds kStopPatience{15};
 constexpr std::chrono::milliseconds kPoll{25};
 
-std::string ReadFile(const std::string& path) {
-  std::ifstream file(path, std::ios::binary);
-  return {std::istreambuf_iterator<char>(file), {}};
+// A node's log has no limit, and its ports file is shorter than this.
+std::string ReadEnd(const std::string& path) {
+  constexpr std::streamoff kEndBytes = 2000;
+  std::ifstream file(path, std::ios::binary | std::ios::ate);
+  file.seekg(std::max<std::streamoff>(0, std::streamoff(file.tellg()) - kEndBytes));
+  std::string end(kEndBytes, '\0');
+  end.resize(static_cast<std::size_t>(file.read(end.data(), kEndBytes).gcount()));
+  return end;
 }
 
 std::string PortsPath(const DemoNode& node) { return node.data + ".ports"; }
@@ -86,7 +91,7 @@ Status DemoCluster::Await(DemoNode& node) const {
   while (std::chrono::steady_clock::now() < deadline) {
     if (Interrupted()) return GivenUp();
     boost::system::error_code bad;
-    const json::value ports = json::parse(ReadFile(PortsPath(node)), bad);
+    const json::value ports = json::parse(ReadEnd(PortsPath(node)), bad);
     if (!bad && Number(ports, "rpc") > 0) {
       node.id = static_cast<std::uint32_t>(Number(ports, "node"));
       node.rpc = static_cast<std::uint16_t>(Number(ports, "rpc"));
@@ -104,10 +109,7 @@ Status DemoCluster::Await(DemoNode& node) const {
                    LastWords(node));
 }
 
-std::string DemoCluster::LastWords(const DemoNode& node) const {
-  const std::string log = ReadFile(LogPath(node));
-  return log.size() > 2000 ? log.substr(log.size() - 2000) : log;
-}
+std::string DemoCluster::LastWords(const DemoNode& node) const { return ReadEnd(LogPath(node)); }
 
 std::vector<std::string> DemoCluster::Endpoints(std::uint16_t DemoNode::* port) const {
   std::vector<std::string> endpoints;

@@ -2,11 +2,15 @@
 
 #include <openssl/bio.h>
 #include <openssl/err.h>
+#include <openssl/pem.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
 #include <new>
+#include <set>
 #include <system_error>
+
+#include "kv/text/whole_text.h"
 
 namespace decree {
 namespace {
@@ -26,13 +30,92 @@ std::string LastError() {
   return system_error == 0 ? text : std::generic_category().message(system_error);
 }
 
-Error Wrong(const char* what, const std::string& path) {
-  return {Errc::kInvalidArgument,
-          std::string("cannot load ") + what + " '" + path + "': " + LastError()};
-}
-
 // A key with a passphrase is refused: nobody is there to type it.
 int NoPassphrase(char*, int, int, void*) { return -1; }
+
+using OwnedBio = std::unique_ptr<BIO, decltype(&BIO_free)>;
+
+class PemFileSource final : public text::ByteSource {
+ public:
+  explicit PemFileSource(const std::string& path)
+      : file_(BIO_new_file(path.c_str(), "re"), BIO_free) {}
+
+  Result<std::size_t> Read(char* buffer, std::size_t size) override {
+    const int count = file_ ? BIO_read(file_.get(), buffer, static_cast<int>(size)) : -1;
+    if (count < 0) return Error(Errc::kIo, LastError());
+    return static_cast<std::size_t>(count);
+  }
+
+ private:
+  const OwnedBio file_;
+};
+
+// The certificate, and then its chain.
+bool UseCertificates(SSL_CTX* context, BIO* pem) {
+  using Certificate = std::unique_ptr<X509, decltype(&X509_free)>;
+  const Certificate own(PEM_read_bio_X509_AUX(pem, nullptr, NoPassphrase, nullptr), X509_free);
+  if (!own || SSL_CTX_use_certificate(context, own.get()) != 1) return false;
+  while (true) {
+    const Certificate issuer(PEM_read_bio_X509(pem, nullptr, NoPassphrase, nullptr), X509_free);
+    if (!issuer) break;
+    if (SSL_CTX_add1_chain_cert(context, issuer.get()) != 1) return false;
+  }
+  const auto end = ERR_peek_last_error();
+  if (ERR_GET_LIB(end) != ERR_LIB_PEM || ERR_GET_REASON(end) != PEM_R_NO_START_LINE) return false;
+  ERR_clear_error();
+  return true;
+}
+
+bool UsePrivateKey(SSL_CTX* context, BIO* pem) {
+  const std::unique_ptr<EVP_PKEY, decltype(&EVP_PKEY_free)> key(
+      PEM_read_bio_PrivateKey(pem, nullptr, NoPassphrase, nullptr), EVP_PKEY_free);
+  // A key of another algorithm is taken without a look at the certificate.
+  const bool has_certificate = SSL_CTX_get0_certificate(context) != nullptr;
+  return key && SSL_CTX_use_PrivateKey(context, key.get()) == 1 &&
+         (!has_certificate || SSL_CTX_check_private_key(context) == 1);
+}
+
+// Also lists each authority's name once, so that a client can choose its certificate.
+bool TrustAuthorities(SSL_CTX* context, BIO* pem) {
+  const auto free_all = [](STACK_OF(X509_INFO) * all) {
+    sk_X509_INFO_pop_free(all, X509_INFO_free);
+  };
+  const std::unique_ptr<STACK_OF(X509_INFO), decltype(free_all)> items(
+      PEM_X509_INFO_read_bio(pem, nullptr, NoPassphrase, nullptr), free_all);
+  if (!items) return false;
+  const auto before = [](const X509_NAME* a, const X509_NAME* b) {
+    return X509_NAME_cmp(a, b) < 0;
+  };
+  std::set<const X509_NAME*, decltype(before)> names(before);
+  X509_STORE* const store = SSL_CTX_get_cert_store(context);
+  for (int i = 0; i < sk_X509_INFO_num(items.get()); ++i) {
+    const X509_INFO* const item = sk_X509_INFO_value(items.get(), i);
+    if (item->crl != nullptr && X509_STORE_add_crl(store, item->crl) != 1) return false;
+    if (item->x509 == nullptr) continue;
+    if (X509_STORE_add_cert(store, item->x509) != 1) return false;
+    const bool is_new = names.insert(X509_get_subject_name(item->x509)).second;
+    if (is_new && SSL_CTX_add_client_CA(context, item->x509) != 1) return false;
+  }
+  if (names.empty()) ERR_raise(ERR_LIB_X509, X509_R_NO_CERTIFICATE_FOUND);
+  return !names.empty();
+}
+
+// OpenSSL's own functions for files read them without a bound. An empty path is no error.
+Status LoadPem(SSL_CTX* context, const char* what, const std::string& path,
+               bool (*use)(SSL_CTX*, BIO*)) {
+  constexpr std::size_t kMaxPemBytes = std::size_t{16} << 20;  // a system's CAs take 200 KiB
+  if (path.empty()) return {};
+  const auto wrong = [&](const std::string& reason) {
+    return Error(Errc::kInvalidArgument,
+                 std::string("cannot load ") + what + " '" + path + "': " + reason);
+  };
+  PemFileSource file(path);
+  const Result<std::string> bytes = text::ReadBytes(file, kMaxPemBytes);
+  if (!bytes) return wrong(bytes.error().detail());
+  const OwnedBio pem(BIO_new_mem_buf(bytes->data(), static_cast<int>(bytes->size())), BIO_free);
+  if (!pem || !use(context, pem.get())) return wrong(LastError());
+  return {};
+}
 
 }  // namespace
 
@@ -63,26 +146,11 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::LoadGiven(const TlsFiles& 
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_num_tickets(context, 0);
   SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS);  // an idle connection stays small
-  SSL_CTX_set_default_passwd_cb(context, NoPassphrase);
-  if (!files.cert.empty()) {
-    if (SSL_CTX_use_certificate_chain_file(context, files.cert.c_str()) != 1) {
-      return Wrong("the certificate", files.cert);
-    }
-  }
-  if (!files.key.empty()) {
-    // A key of another algorithm is taken without a look at the certificate.
-    if (SSL_CTX_use_PrivateKey_file(context, files.key.c_str(), SSL_FILETYPE_PEM) != 1 ||
-        (!files.cert.empty() && SSL_CTX_check_private_key(context) != 1)) {
-      return Wrong("the private key", files.key);
-    }
-  }
+  Status loaded = LoadPem(context, "the certificate", files.cert, UseCertificates);
+  if (loaded) loaded = LoadPem(context, "the private key", files.key, UsePrivateKey);
+  if (loaded) loaded = LoadPem(context, "the CA certificate", files.ca, TrustAuthorities);
+  if (!loaded) return loaded.error();
   if (!files.ca.empty()) {
-    STACK_OF(X509_NAME)* const names = SSL_load_client_CA_file(files.ca.c_str());
-    if (names == nullptr) return Wrong("the CA certificate", files.ca);
-    SSL_CTX_set_client_CA_list(context, names);
-    if (SSL_CTX_load_verify_file(context, files.ca.c_str()) != 1) {
-      return Wrong("the CA certificate", files.ca);
-    }
     // An intermediate CA may be the trust anchor, which admits less than its root would.
     X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
     tls->has_ca_ = true;

@@ -74,6 +74,10 @@ class PosixFile : public File {
   Result<std::uint64_t> Size() const override {
     struct stat info;
     if (::fstat(fd_, &info) != 0) return SystemError("stat", path_, errno);
+    // Their size of 0 would make them pass for empty files. A directory fails when it is read.
+    if (!S_ISREG(info.st_mode) && !S_ISDIR(info.st_mode)) {
+      return Error(Errc::kCorruption, path_ + " is not a regular file");
+    }
     return static_cast<std::uint64_t>(info.st_size);
   }
 
@@ -165,7 +169,10 @@ Status Sync(const std::string& directory, bool* sync_failed = nullptr) {
 class PosixFiles : public Files {
  public:
   Result<std::unique_ptr<File>> Open(const std::string& path, File::Mode mode) override {
-    const int fd = ::open(path.c_str(), Flags(mode), 0644);
+    // Opening a FIFO would wait for a writer. A regular file only has to wait for another
+    // program's lease to end.
+    int fd = ::open(path.c_str(), Flags(mode) | O_NONBLOCK | O_NOCTTY, 0644);
+    if (fd < 0 && errno == EWOULDBLOCK) fd = ::open(path.c_str(), Flags(mode), 0644);
     if (fd < 0) return SystemError("open", path, errno);
     return std::unique_ptr<File>(std::make_unique<PosixFile>(fd, path));
   }

@@ -9,10 +9,11 @@ namespace decree::text {
 Result<std::string> ReadBytes(ByteSource& source, std::size_t max_bytes) {
   std::string bytes;
   std::string piece(std::size_t{16} << 10, '\0');
-  while (bytes.size() <= max_bytes) {
+  while (true) {
     const auto size = source.Read(piece.data(), piece.size());
     if (!size) return size.error();
     if (*size == 0) return bytes;
+    if (*size > max_bytes - bytes.size()) break;  // before the string doubles its capacity
     bytes.append(piece, 0, *size);
   }
   return Error(Errc::kTooLarge, "larger than the limit of " + LimitText(max_bytes));

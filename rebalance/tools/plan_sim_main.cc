@@ -163,7 +163,10 @@ Result<std::string> ReadAll(const std::string& path) {
   if (!piped) file.open(path, std::ios::binary);
   if (!file) return Error(Errc::kNotFound, "cannot read " + path);
   text::StreamSource source(piped ? std::cin : file);
-  return text::ReadBytes(source, kMaxScriptBytes);
+  Result<std::string> script = text::ReadBytes(source, kMaxScriptBytes);
+  if (script) return script;
+  const std::string name = piped ? "standard input" : path;
+  return Error(script.error().code(), name + ": " + script.error().detail());
 }
 
 int Generate(std::uint64_t first, std::uint64_t count, Duration interval, bool each) {

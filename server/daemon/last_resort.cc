@@ -14,6 +14,9 @@
 namespace decree {
 namespace {
 
+// Far above a survey of the most shards that a cluster can have.
+constexpr std::uint64_t kMaxSurveyBytes = std::uint64_t{16} << 20;
+
 Error NoData(const std::string& dir) {
   return {Errc::kInvalidArgument, dir + " contains no node data to recover; check --data"};
 }
@@ -71,7 +74,9 @@ Result<std::vector<node::Survey>> Exchange(const std::string& folder, const std:
   if (Status made = store::MakeDirectories(files, folder); !made) return made.error();
   const std::string own = folder + "/node-" + ToString(ours.node) + kSuffix;
   const std::string told = Encode(Answer{question, ours});
-  if (const auto before = store::ReadWholeFile(files, own, UINT64_MAX); before && *before != told) {
+  const auto before = store::ReadWholeFile(files, own, kMaxSurveyBytes);
+  if (!before && before.error() == Errc::kCorruption) return before.error();
+  if (before && *before != told) {
     return Error(Errc::kConflict, own +
                                       " was written with different options, or this node has run "
                                       "or been recovered since; if recovery is incomplete, repeat "
@@ -83,7 +88,7 @@ Result<std::vector<node::Survey>> Exchange(const std::string& folder, const std:
   std::vector<node::Survey> all;
   for (const std::string& name : *names) {
     if (!name.ends_with(kSuffix)) continue;
-    const auto bytes = store::ReadWholeFile(files, folder + "/" + name, UINT64_MAX);
+    const auto bytes = store::ReadWholeFile(files, folder + "/" + name, kMaxSurveyBytes);
     if (!bytes) return bytes.error();
     auto answer = Decode<Answer>(*bytes);
     if (answer && answer->first == question) all.push_back(std::move(answer->second));

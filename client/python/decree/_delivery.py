@@ -24,6 +24,7 @@ _FIRST_ATTEMPT_S = 2.0
 _SLOW_S = 0.05  # A call that is cancelled sooner says nothing about its node.
 _MARGIN_S = 1.0  # Lets a node report its own timeout, which tells the outcome.
 _READ_MARGIN_S = 0.1  # A read has no outcome that is worth waiting for after the deadline.
+_MAX_PEM_BYTES = 16 << 20
 _OPEN_SESSION = Request("POST", "/v1/sessions", body=b"", timed=False,
                         parse=lambda response: quote(response.json()["session"], ""))
 
@@ -189,7 +190,15 @@ def _context_of(trusted: "bool | str | os.PathLike[str]") -> ssl.SSLContext:
         return ssl.create_default_context()
     if os.path.isdir(trusted):
         return ssl.create_default_context(capath=trusted)
-    return ssl.create_default_context(cafile=trusted)
+    with open(trusted, "rb") as file:  # OpenSSL would read it without a bound.
+        pem = file.read(_MAX_PEM_BYTES + 1)
+    if len(pem) > _MAX_PEM_BYTES:
+        raise ValueError(f"{os.fspath(trusted)} is larger than the limit of "
+                         f"{_MAX_PEM_BYTES >> 20} MiB")
+    if os.path.isfile(trusted):
+        return ssl.create_default_context(cafile=trusted)
+    # A pipe can be read only once. Empty data would select the system's authorities.
+    return ssl.create_default_context(cadata=pem.decode("ascii", "ignore") + "\n")
 
 
 def _doubt(error: Error, key: str | None) -> OutcomeUnknown:
