@@ -1,5 +1,6 @@
 #include "client/bulk/backup_cut.h"
 
+#include <atomic>
 #include <thread>
 #include <utility>
 
@@ -121,15 +122,26 @@ Status BackupCut::FreezeBehindFence(ClientBackend& backend,
   return fence.Lift();
 }
 
+// It goes on after a damaged replica, so that the next cut can avoid all of them at once. The node
+// stays the source of its other shards, which would otherwise be copied in full.
 Status BackupCut::OpenCuts() {
-  return ForEachShard(shards(), kFlushThreads, [this](std::uint32_t shard) {
+  std::atomic<bool> any_damaged{false};
+  Status damage;
+  const Status all = ForEachShard(shards(), kFlushThreads, [&](std::uint32_t shard) {
     if (Interrupted()) return Status(GivenUp());
     const std::shared_ptr<FrozenFiles> files = Files(shard);
     Status opened = files->OpenCut();
-    if (!opened) sources_[shard].failed->Add(files->node());
-    if (files->unreadable()) sources_[shard].failed->AddDamage(files->node(), shards_[shard].id);
-    return opened;
+    if (opened) return opened;
+    FailedSources& failed = *sources_[shard].failed;
+    if (opened.error() != Errc::kCorruption) {
+      failed.Add(files->node());
+      return opened;
+    }
+    failed.AddRefusal(files->node(), shards_[shard].id, opened.error().detail());
+    if (!any_damaged.exchange(true)) damage = opened;
+    return Status();
   });
+  return all ? damage : all;
 }
 
 Status BackupCut::OpenAll(bool keep) {

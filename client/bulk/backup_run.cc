@@ -218,11 +218,16 @@ Status BackupRun::CopyCuts(bool from_snapshot) {
       report_.instant_missed = true;
       return Error(Errc::kUnavailable, "cannot cut all shards at one instant");
     }
+    const std::size_t refusals = sources_.front().failed->refusals().size();
     BackupCut cut(calls_, ids_, sources_, two_steps);
     Status frozen = report_.one_instant ? cut.FreezeOneInstant(db_)
                                  : cut.Freeze(backend_, FenceDuration(shards_, failed_cuts));
     report_.paused += cut.paused();
     if (!frozen) {
+      if (Status left = AvoidDamagedReplicas(); !left) return left;
+      // Each replica is found damaged only once, so these attempts end without being counted.
+      const bool found_damage = sources_.front().failed->refusals().size() > refusals;
+      if (found_damage && frozen.error() == Errc::kCorruption) continue;
       // Before it set a fence, the cut has already waited long for a shard.
       const bool fenced = cut.pinned() || cut.paused().count() > 0;
       if (!fenced || Interrupted() || ++failed_cuts == kMostFailedCuts) return frozen;
@@ -243,6 +248,24 @@ Status BackupRun::CopyCuts(bool from_snapshot) {
       return copied;
     }
   }
+}
+
+// Asks for another source of each shard that a node has refused. kCorruption: one has none left.
+Status BackupRun::AvoidDamagedReplicas() {
+  FailedSources& failed = *sources_.front().failed;
+  const Refusals refusals = failed.refusals();
+  if (refusals.empty()) return {};
+  const auto map = calls_.FetchMap(request_.timeout);
+  if (!map) return {};  // the next cut reports that
+  for (std::uint32_t shard = 0; shard < shards_; ++shard) {
+    const auto first = refusals.lower_bound({ids_[shard].id, NodeId{}});
+    if (first == refusals.end() || first->first.first != ids_[shard].id) continue;
+    const Result<NodeId> other = FrozenFiles::FindUndamaged(**map, ids_[shard].id, failed);
+    if (!other && other.error() == Errc::kCorruption) return other.error();
+    NodeId& wanted = sources_[shard].wanted;
+    if (other && refusals.contains({ids_[shard].id, wanted})) wanted = *other;
+  }
+  return {};
 }
 
 Status BackupRun::CopyShards(const std::function<Status(std::uint32_t)>& copy) {

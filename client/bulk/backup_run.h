@@ -55,6 +55,7 @@ class BackupRun {
   Outcome CopyNewestReplica(std::uint32_t shard, ShardAtDepth source, std::deque<NodeId> nodes);
   Result<FenceSupport> ProbeFences();
   Status CopyCuts(bool from_snapshot);
+  Status AvoidDamagedReplicas();
   Status CopyShards(const std::function<Status(std::uint32_t)>& copy);
   Status FreezeAndCopy(std::uint32_t shard);
   // With `part`, the files are from before a split, and only that range of them counts.

@@ -134,7 +134,7 @@ Result<std::unique_ptr<FrozenFiles>> FrozenFiles::OpenWithin(client::NodeCaller&
     const auto map = calls.FetchMap(kMapTimeout);
     Result<std::unique_ptr<FrozenFiles>> frozen =
         map ? Open(calls, **map, shard, choice) : map.error();
-    if (frozen || IsFinal(frozen.error())) return frozen;
+    if (frozen || IsFinal(frozen.error()) || frozen.error() == Errc::kCorruption) return frozen;
     if (Interrupted()) return GivenUp();
     if (std::chrono::steady_clock::now() > deadline) return frozen;
     std::this_thread::sleep_for(kReopenPause);
@@ -158,13 +158,15 @@ Result<std::unique_ptr<FrozenFiles>> FrozenFiles::Open(client::NodeCaller& calls
     const RpcResponse response =
         OpenOn(calls, shard, node, open, short_wait ? kOpenMs : kUnfencedOpenMs);
     if (IsStalled(response)) choice.failed->Add(node);
-    if (response.code == Errc::kCorruption) choice.failed->AddDamage(node, shard.id);
+    if (response.code == Errc::kCorruption)
+      choice.failed->AddRefusal(node, shard.id, response.detail);
     auto frozen = DecodeResponse<Method::kBackupOpen>(response);
     if (response.code == Errc::kOk && frozen) {
       return std::unique_ptr<FrozenFiles>(new FrozenFiles(calls, shard, node, std::move(*frozen)));
     }
     last = ToError(response);
   }
+  if (const auto other = FindUndamaged(map, shard.id, *choice.failed); !other) return other.error();
   return Error(Errc::kUnavailable, "cannot open a snapshot of shard " + ToString(shard.id) +
                                        " on any replica: " + last.ToString());
 }
@@ -239,6 +241,23 @@ void FrozenFiles::ProbeSources(client::NodeCaller& calls, const ShardMap& map, b
   }
 }
 
+Result<NodeId> FrozenFiles::FindUndamaged(const ShardMap& map, ShardId shard,
+                                          FailedSources& failed) {
+  const ShardEntry* entry = map.Find(shard);
+  if (entry == nullptr) return Error(Errc::kNotFound, "unknown shard " + ToString(shard));
+  const Refusals refusals = failed.refusals();
+  std::string reasons;
+  for (const NodeId node : NodesOf(*entry, failed)) {
+    const auto refusal = refusals.find({shard, node});
+    if (refusal == refusals.end()) return node;
+    reasons += "; node " + ToString(node) + ": " + refusal->second;
+  }
+  if (reasons.empty())
+    return Error(Errc::kUnavailable, "shard " + ToString(shard) + " has no voter");
+  return Error(Errc::kCorruption,
+               "shard " + ToString(shard) + " has no undamaged replica" + reasons);
+}
+
 Status FrozenFiles::CheckLeader(client::NodeCaller& calls, const ShardMap& map,
                                 ShardAtDepth shard) {
   const ShardEntry* entry = map.Find(shard.id);
@@ -253,8 +272,8 @@ Status FrozenFiles::OpenCut() {
   open.cut.push_back(frozen_.id);
   const RpcResponse response = OpenOn(calls_, shard_, node_, open);
   Result<FrozenShard> frozen = DecodeResponse<Method::kBackupOpen>(response);
+  if (response.code == Errc::kCorruption) return ToError(response);
   if (response.code != Errc::kOk || !frozen) {
-    unreadable_ = response.code == Errc::kCorruption;
     return Error(Errc::kUnavailable, "cannot open a snapshot of shard " + ToString(shard_.id) +
                                          " on node " + ToString(node_) + ": " +
                                          ToError(response).ToString());

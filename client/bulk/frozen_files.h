@@ -9,6 +9,7 @@
 #include <mutex>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "client/src/node_caller.h"
@@ -22,6 +23,9 @@ inline constexpr std::chrono::seconds kShardOpenTimeout{30};
 // The shards whose files a node could not read, or sent with a wrong checksum.
 using DamagedShards = std::map<NodeId, std::set<ShardId>>;
 
+// Why a node has refused a checkpoint of a shard as damaged.
+using Refusals = std::map<std::pair<ShardId, NodeId>, std::string>;
+
 // The nodes that have failed as a source of any shard. Thread-safe.
 class FailedSources {
  public:
@@ -32,6 +36,16 @@ class FailedSources {
   void AddDamage(NodeId node, ShardId shard) {
     const std::lock_guard lock(mutex_);
     damaged_[node].insert(shard);
+  }
+  // The node has refused a checkpoint of the shard as damaged, and would do so again.
+  void AddRefusal(NodeId node, ShardId shard, const std::string& reason) {
+    const std::lock_guard lock(mutex_);
+    damaged_[node].insert(shard);
+    refusals_[{shard, node}] = reason;
+  }
+  Refusals refusals() {
+    const std::lock_guard lock(mutex_);
+    return refusals_;
   }
   DamagedShards damaged() {
     const std::lock_guard lock(mutex_);
@@ -56,6 +70,7 @@ class FailedSources {
   std::map<NodeId, unsigned> ranks_;
   unsigned failures_ = 0;
   DamagedShards damaged_;
+  Refusals refusals_;
 };
 
 // Where to freeze a shard: on `wanted` if it has a replica, else rather on a follower than on the
@@ -70,7 +85,7 @@ struct SourceChoice {
 class FrozenFiles {
  public:
   // On a replica that holds everything acknowledged before the call. kConflict: the shard has
-  // split.
+  // split. kCorruption: all its voters are damaged.
   static Result<std::unique_ptr<FrozenFiles>> Open(client::NodeCaller& calls, const ShardMap& map,
                                                    ShardAtDepth shard, SourceChoice choice);
   // Repeats Open with the newest map until `timeout` has passed.
@@ -89,10 +104,13 @@ class FrozenFiles {
   // `incremental` backup waits longer, because another source would make it copy everything.
   static void ProbeSources(client::NodeCaller& calls, const ShardMap& map, bool incremental,
                            FailedSources& failed);
+  // The best voter that has not refused the shard as damaged. kCorruption: there is none.
+  static Result<NodeId> FindUndamaged(const ShardMap& map, ShardId shard, FailedSources& failed);
   static Status CheckLeader(client::NodeCaller& calls, const ShardMap& map, ShardAtDepth shard);
   ~FrozenFiles();
 
-  Status OpenCut();  // once, and before `files` is used
+  // Once, and before `files` is used. kCorruption: the replica is damaged.
+  Status OpenCut();
 
   NodeId node() const { return node_; }
   // The node has said that it cannot read them.
