@@ -4,13 +4,11 @@
 #include <utility>
 
 #include "kv/base/bug.h"
-#include "kv/engine/layered_view.h"
+#include "kv/engine/undo_reader.h"
 
 namespace decree::store {
 namespace {
 
-constexpr std::size_t kMaxWrittenKeyBytes = std::size_t{32} << 20;
-constexpr std::size_t kBytesPerWrittenKey = 80;  // its node in the set
 constexpr std::size_t kUndoPieceBytes = std::size_t{256} << 10;
 
 }  // namespace
@@ -68,15 +66,10 @@ Status RowCut::AddUndoFile(SnapshotSource& checkpoint) {
 
 Result<std::unique_ptr<RowView>> Undo(std::unique_ptr<RowView> checkpoint,
                                       std::string_view undo_file) {
-  RowBatch earlier;
-  for (Reader reader(undo_file); !reader.done();) {
-    UndoRecord record;
-    Get(reader, record);
-    if (!reader.ok()) return Error(Errc::kCorruption, "the file UNDO is malformed");
-    earlier.push_back({std::move(record.key), std::move(record.value)});
-  }
-  RowLayers layers{{std::make_shared<const RowTable>(ChangesOf(earlier))}};
-  return std::unique_ptr<RowView>(new LayeredView(std::move(layers), std::move(checkpoint)));
+  auto read = [bytes = std::string(undo_file)](std::uint64_t offset, std::size_t size) {
+    return Result<std::string>(bytes.substr(offset, size));
+  };
+  return OpenUndone(std::move(checkpoint), {std::string(kUndoFile), std::move(read)});
 }
 
 }  // namespace decree::store

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "kv/api/applied_file.h"
 #include "kv/api/backup.h"
 #include "kv/api/record_sum.h"
 #include "kv/api/shard_ranges.h"
@@ -13,6 +14,7 @@
 #include "kv/base/process_exit.h"
 #include "kv/engine/rocksdb/rocks_reader.h"
 #include "kv/engine/row_cut.h"
+#include "kv/engine/undo_reader.h"
 #include "kv/fs/posix_file.h"
 #include "kv/state/kv_rows.h"
 #include "kv/state/state_machine.h"
@@ -37,19 +39,59 @@ namespace backup {
 namespace {
 
 constexpr std::size_t kPiece = std::size_t{1} << 20;
+constexpr std::uint64_t kMaxSmallFileBytes = 4096;
 
-Result<std::unique_ptr<store::RowView>> OpenRows(const std::string& shard_directory) {
+std::string StateText(const AppliedState& state) {
+  return "slot " + ToString(state.slot) + " with " + std::to_string(state.keys) + " keys";
+}
+
+// It compares the replica's key count and not the number of rows, so that a shard which has lost
+// keys can still be saved.
+Status CompareWithSource(const std::string& shard_directory, const store::RowView& checkpoint) {
+  const std::string path = shard_directory + "/" + std::string(kAppliedFile);
+  const auto bytes = store::ReadWholeFile(*store::SystemFiles(), path, kMaxSmallFileBytes);
+  if (!bytes) return bytes.error();
+  const Result<AppliedState> source = Decode<AppliedState>(*bytes);
+  if (!source) return Error(Errc::kCorruption, path + " is damaged");
+  const auto facts = store::ReadFacts(checkpoint);
+  if (!facts) return facts.error();
+  const AppliedState found =
+      *facts ? AppliedState{(*facts)->applied, (*facts)->keys} : AppliedState{};
+  if (HoldsSourceState(found, *source)) return {};
+  return Error(Errc::kCorruption, shard_directory + " holds " + StateText(found) + ", but " + path +
+                                      " says that its source had " + StateText(*source));
+}
+
+// The checks come before UNDO is applied, because that file would supply the metadata of the cut.
+Result<std::unique_ptr<store::RowView>> OpenCheckpoint(const std::string& shard_directory,
+                                                       const std::vector<BackupFile>& listed) {
+  std::vector<std::string> names(listed.size());
+  std::ranges::transform(listed, names.begin(), &BackupFile::name);
+  auto rows = store::OpenRocksReadOnly(shard_directory, names);
+  if (!rows || std::ranges::count(names, kAppliedFile) == 0) return rows;
+  if (Status same = CompareWithSource(shard_directory, **rows); !same) return same.error();
+  return rows;
+}
+
+Result<std::unique_ptr<store::RowView>> OpenRows(const std::string& shard_directory,
+                                                 const std::vector<BackupFile>& listed) {
   PauseIfExiting();
-  auto rows = store::OpenRocksReadOnly(shard_directory);
+  auto rows = OpenCheckpoint(shard_directory, listed);
   if (!rows) return rows.error();
   const auto files = store::SystemFiles();
   const std::string path = shard_directory + "/" + std::string(store::kUndoFile);
   const Result<bool> has_undo = files->Exists(path);
   if (!has_undo) return has_undo.error();
   if (!*has_undo) return *std::move(rows);
-  const Result<std::string> undo = store::ReadWholeFile(*files, path, UINT64_MAX);
+  auto undo = files->Open(path, store::File::Mode::kRead);
   if (!undo) return undo.error();
-  return store::Undo(*std::move(rows), *undo);
+  const Result<std::uint64_t> bytes = (*undo)->Size();
+  if (!bytes) return bytes.error();
+  auto read = [file = std::shared_ptr<store::File>(*std::move(undo)), end = *bytes](
+                  std::uint64_t offset, std::size_t size) {
+    return file->ReadAt(offset, std::min<std::uint64_t>(size, end - std::min(offset, end)));
+  };
+  return store::OpenUndone(*std::move(rows), {path, std::move(read)});
 }
 
 Result<ShardRange> ReadRange(const std::string& shard_directory, const store::RowView& rows) {
@@ -58,7 +100,7 @@ Result<ShardRange> ReadRange(const std::string& shard_directory, const store::Ro
   const Result<bool> narrowed = files->Exists(path);
   if (!narrowed) return narrowed.error();
   if (*narrowed) {
-    const Result<std::string> bytes = store::ReadWholeFile(*files, path);
+    const Result<std::string> bytes = store::ReadWholeFile(*files, path, kMaxSmallFileBytes);
     if (!bytes) return bytes.error();
     const Result<ShardRange> range = Decode<ShardRange>(*bytes);
     if (range && range->depth <= kMaxDepth) return range;
@@ -106,7 +148,17 @@ Status RejectSpecial(const std::string& path) {
   return Error(Errc::kCorruption, path + " is not a regular file");
 }
 
+Status CheckLimit(const std::string& directory, const BackupFile& file) {
+  const bool read_whole = file.name == "CURRENT" || file.name == "IDENTITY" ||
+                          file.name == kRangeFile || file.name == kAppliedFile;
+  if (!read_whole || file.bytes <= kMaxSmallFileBytes) return {};
+  return Error(Errc::kCorruption, directory + "/" + file.name + " is listed with " +
+                                      std::to_string(file.bytes) + " bytes, above the limit of " +
+                                      std::to_string(kMaxSmallFileBytes));
+}
+
 Status CheckSize(const std::string& directory, const BackupFile& file) {
+  if (Status small = CheckLimit(directory, file); !small) return small;
   const std::string path = directory + "/" + file.name;
   if (Status regular = RejectSpecial(path); !regular) return regular;
   std::error_code error;
@@ -137,8 +189,14 @@ Status CheckContent(store::Files& files, const std::string& directory, const Bac
   return Error(Errc::kCorruption, path + " is damaged: its checksum does not match the manifest");
 }
 
-Result<RowsSummary> Summarize(const std::string& shard_directory) {
-  const auto rows = OpenRows(shard_directory);
+Status CheckState(const std::string& shard_directory, const std::vector<BackupFile>& listed) {
+  const auto rows = OpenRows(shard_directory, listed);
+  return rows ? Status() : rows.error();
+}
+
+Result<RowsSummary> Summarize(const std::string& shard_directory,
+                              const std::vector<BackupFile>& listed) {
+  const auto rows = OpenRows(shard_directory, listed);
   if (!rows) return rows.error();
   const auto facts = store::ReadFacts(**rows);
   if (!facts) return facts.error();
@@ -157,9 +215,9 @@ Result<RowsSummary> Summarize(const std::string& shard_directory) {
   return summary;
 }
 
-Status VisitRecords(const std::string& shard_directory, std::string_view start,
-                    const std::function<bool(const BackupRecord&)>& visit) {
-  const auto rows = OpenRows(shard_directory);
+Status VisitRecords(const std::string& shard_directory, const std::vector<BackupFile>& listed,
+                    std::string_view start, const std::function<bool(const BackupRecord&)>& visit) {
+  const auto rows = OpenRows(shard_directory, listed);
   if (!rows) return rows.error();
   const Result<ShardRange> range = ReadRange(shard_directory, **rows);
   if (!range) return range.error();

@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "decree/backup.h"
 #include "kv/base/shard_range.h"
@@ -13,10 +14,17 @@ namespace decree::backup {
 // kCorruption: the path leads to a FIFO, a device or a directory, whose reading may never end. A
 // missing file is no error.
 Status RejectSpecial(const std::string& path);
-// Opens nothing. kCorruption: the file is missing, special or of another size.
+// kCorruption: the file is of a kind that is read whole, and is listed with too many bytes for
+// that.
+Status CheckLimit(const std::string& directory, const BackupFile& file);
+// Opens nothing. kCorruption: the file is missing, special, of another size or above its limit.
 Status CheckSize(const std::string& directory, const BackupFile& file);
 // Checks the size, and only then reads the file. kCancelled: the program was interrupted.
 Status CheckContent(store::Files& files, const std::string& directory, const BackupFile& file);
+
+// Opens a shard, which has the `listed` files, and reads no record. kCorruption: it does not hold
+// the state of its source. Summarize and VisitRecords check that too.
+Status CheckState(const std::string& shard_directory, const std::vector<BackupFile>& listed);
 
 // What the rows in a shard's directory say of themselves: slot and totals. Reads all of them.
 struct RowsSummary {
@@ -29,11 +37,12 @@ struct RowsSummary {
     return range.depth == wanted.depth && (range.depth == 0 || range.shard.value == wanted.id);
   }
 };
-Result<RowsSummary> Summarize(const std::string& shard_directory);
+Result<RowsSummary> Summarize(const std::string& shard_directory,
+                              const std::vector<BackupFile>& listed);
 
 // As Backup::ForEachFrom.
-Status VisitRecords(const std::string& shard_directory, std::string_view start,
-                    const std::function<bool(const BackupRecord&)>& visit);
+Status VisitRecords(const std::string& shard_directory, const std::vector<BackupFile>& listed,
+                    std::string_view start, const std::function<bool(const BackupRecord&)>& visit);
 
 std::string ChecksumText(const std::string& checksum);  // 8 bytes to 16 hex digits
 

@@ -55,6 +55,15 @@ Status CheckShardDirectory(const std::string& place, const std::vector<BackupFil
   return {};
 }
 
+Status CheckChecksums(const std::string& place, const std::vector<BackupFile>& listed) {
+  if (Status sized = CheckShardDirectory(place, listed); !sized) return sized;
+  const auto files = store::SystemFiles();
+  for (const BackupFile& file : listed) {
+    if (Status whole = backup::CheckContent(*files, place, file); !whole) return whole;
+  }
+  return {};
+}
+
 }  // namespace
 
 ShardGaps BackupManifest::GapsById() const {
@@ -97,21 +106,18 @@ Status Backup::VerifyFiles(std::uint32_t shard) const {
   if (shard >= manifest_.shards.size()) return NoShard(shard);
   if (manifest_.gaps.missing.contains(shard)) return {};
   const std::string place = backup::ShardDirectory(directory_, shard);
-  const auto files = store::SystemFiles();
   const std::vector<BackupFile>& listed = manifest_.shards[shard].files;
-  if (Status sized = CheckShardDirectory(place, listed); !sized) return sized;
-  for (const BackupFile& file : listed) {
-    if (Status whole = backup::CheckContent(*files, place, file); !whole) return whole;
-  }
-  return {};
+  if (Status whole = CheckChecksums(place, listed); !whole) return whole;
+  return backup::CheckState(place, listed);
 }
 
 Status Backup::Verify(std::uint32_t shard) const {
-  if (Status whole = VerifyFiles(shard); !whole) return whole;
+  if (shard >= manifest_.shards.size()) return NoShard(shard);
   if (manifest_.gaps.missing.contains(shard)) return {};
   const BackupShard& wanted = manifest_.shards[shard];
   const std::string place = backup::ShardDirectory(directory_, shard);
-  const Result<backup::RowsSummary> rows = backup::Summarize(place);
+  if (Status whole = CheckChecksums(place, wanted.files); !whole) return whole;
+  const Result<backup::RowsSummary> rows = backup::Summarize(place, wanted.files);
   if (!rows) return rows.error();
   const bool same = rows->slot == wanted.slot && rows->lasting == wanted.lasting &&
                     rows->expiring == wanted.expiring && rows->Has(wanted.range);
@@ -135,7 +141,7 @@ Status Backup::ForEachFrom(std::uint32_t shard, std::string_view start,
   if (Status sized = CheckShardDirectory(place, manifest_.shards[shard].files); !sized) {
     return sized;
   }
-  return backup::VisitRecords(place, start, visit);
+  return backup::VisitRecords(place, manifest_.shards[shard].files, start, visit);
 }
 
 }  // namespace decree

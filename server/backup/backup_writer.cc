@@ -227,7 +227,9 @@ Result<BackupFile> BackupWriter::Impl::Fetch(const std::string& path, const Back
 Result<BackupFile> BackupWriter::Impl::Take(std::uint32_t shard, const BackupFile& file,
                                             const BackupSource& source) {
   if (Status plain = store::CheckStagedAppend(file.name, 0, 0); !plain) return plain.error();
-  const std::string path = backup::ShardDirectory(options.directory, shard) + "/" + file.name;
+  const std::string place = backup::ShardDirectory(options.directory, shard);
+  if (Status small = backup::CheckLimit(place, file); !small) return small.error();
+  const std::string path = place + "/" + file.name;
   if (!file.checksum.empty()) {
     const Result<bool> kept = Keep(path, file);
     if (!kept) return kept.error();
@@ -298,7 +300,7 @@ Status BackupWriter::CopyShard(std::uint32_t shard, const BackupSource& source) 
     copied.files.push_back(std::move(*taken));
   }
   if (Status dropped = impl_->DropOthers(place, copied.files); !dropped) return dropped;
-  const Result<backup::RowsSummary> rows = backup::Summarize(place);
+  const Result<backup::RowsSummary> rows = backup::Summarize(place, copied.files);
   if (!rows) return rows.error();
   copied.range = impl_->RangeOf(shard);
   if (!rows->Has(copied.range)) {

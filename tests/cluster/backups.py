@@ -1,10 +1,14 @@
 """Fills, backs up and restores a cluster."""
+import ctypes
 import glob
 import json
+import mmap
 import random
+import re
 import subprocess
 
 from harness import die_with_parent, expect, wait_until
+from peer import hash64
 from records import write_json_lines
 
 MIB = 1 << 20
@@ -47,3 +51,25 @@ def restore_backup(cluster, directory, shards, *flags):
     done = cluster.cli("restore", directory, *flags, node=node, seconds=120)
     expect(done.returncode == 0, f"restore: {done.returncode} {done.stderr!r}")
     return node
+
+
+def relist(path):
+    """Lists a changed file of a shard in its backup's manifest, as if it had been copied so."""
+    size = path.stat().st_size
+    with path.open("rb") as file, mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_COPY) as data:
+        checksum = hash64((ctypes.c_char * size).from_buffer(data))
+    manifest = path.parents[1] / "MANIFEST"
+    shard = path.parent.name.replace("-", " ")
+    body = re.sub(rf"(?s)(\n{shard} .*?\nfile {path.name}) \w+ \w+", rf"\1 {size} {checksum:016x}",
+                  manifest.read_text().rpartition("check ")[0], count=1).encode()
+    manifest.write_bytes(body + b"check %016x\n" % hash64(body))
+
+
+def expect_refused(cluster, target, backup, *words):
+    """By a verification, and by each kind of restore before it writes to the empty `target`."""
+    for command in (["backup", "verify"], ["restore"], ["restore", "--prefix", "kept/"]):
+        done = cluster.cli(*command, backup, node=target)
+        named = all(word.encode() in done.stderr for word in words)
+        expect(done.returncode == 1 and named, f"{command}: {done}")
+    done = cluster.cli("scan", "--count", node=target)
+    expect(done.stdout == b"0\n", f"a refused restore has written: {done}")

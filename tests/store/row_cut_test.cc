@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "kv/engine/pending_rows.h"
+#include "kv/engine/undo_reader.h"
 #include "tests/store/test_disk.h"
 #include "tests/support/mem_disk.h"
 
@@ -64,6 +65,42 @@ TEST_F(RowCutTest, MetadataAloneIsRestored) {
   ASSERT_TRUE(rows_->Write({{"m", "2"}}));
   ASSERT_TRUE(cut->AddUndoFile(checkpoint_));
   EXPECT_EQ(Dump(*Undo(rows_->View(), checkpoint_.undo).value()), "d1=a d2=b d3=c m=1");
+}
+
+TEST_F(RowCutTest, AnUndoFileIsReadInPieces) {
+  const auto value_of = [](char name) { return std::string(kMaxValueBytes - 1, name); };
+  std::string file;
+  for (char name = 'a'; name <= 'z'; ++name) {
+    AppendEncoded(file, UndoRecord{std::string("d2") + name, value_of(name)});
+  }
+  const auto read = [&file](std::uint64_t offset, std::size_t size) {
+    EXPECT_LT(size, file.size() / 2);
+    return Result<std::string>(file.substr(offset, size));
+  };
+  const auto rows = OpenUndone(rows_->View(), {"UNDO", read}).value();
+  EXPECT_TRUE(rows->Get("d2q").value() == value_of('q'));
+  const auto cursor = rows->NewCursor();
+  cursor->Seek("d2a");
+  for (char name = 'a'; name <= 'z'; ++name, cursor->Next()) {
+    ASSERT_TRUE(cursor->Valid() && cursor->value() == value_of(name)) << name;
+  }
+  EXPECT_EQ(cursor->key(), "d3");
+  file.pop_back();
+  cursor->Seek("d2z");
+  EXPECT_FALSE(cursor->Valid());
+  EXPECT_EQ(cursor->status().error(), Errc::kCorruption);
+}
+
+TEST_F(RowCutTest, AnUndoFileThatNoCutCanWriteIsRefused) {
+  const auto record = [](const std::string& key) { return Encode(UndoRecord{key, {}}); };
+  std::string many;
+  for (int i = 0; i < 40'000; ++i)
+    many += record(std::to_string(100'000 + i) + std::string(999, 'k'));
+  for (const std::string& file :
+       {record("d2") + record("d1"), record("d1") + record("d1"), std::string(2, '\0'), many,
+        Encode(UndoRecord{"d1", std::string(2 * kMaxValueBytes, 'v')})}) {
+    EXPECT_EQ(Undo(rows_->View(), file).error(), Errc::kCorruption);
+  }
 }
 
 TEST_F(RowCutTest, ACutEndsWithItsEngine) {

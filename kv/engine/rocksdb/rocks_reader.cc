@@ -3,7 +3,10 @@
 #include <rocksdb/db.h>
 #include <rocksdb/iterator.h>
 
+#include <algorithm>
+#include <set>
 #include <utility>
+#include <vector>
 
 #include "kv/base/process_exit.h"
 #include "kv/engine/rocksdb/rocks_shared.h"
@@ -42,6 +45,25 @@ class ReadOnlyRows : public RowView {
     return ToStatus(opened, path_);
   }
 
+  // RocksDB takes a damaged length in the last records of a manifest for a torn write, and opens an
+  // earlier state. A checkpoint has only the tables of one state, so any other table shows that.
+  Status CheckTablesAreUsed(std::span<const std::string> files) const {
+    std::vector<rocksdb::LiveFileMetaData> tables;
+    db_->GetLiveFilesMetaData(&tables);
+    std::set<std::string> used;
+    for (const auto& table : tables) used.insert(table.name.substr(table.name.rfind('/') + 1));
+    const auto unused = std::ranges::find_if(files, [&used](const std::string& name) {
+      return name.ends_with(".sst") && !used.contains(name);
+    });
+    if (unused == files.end()) return {};
+    const auto manifest = std::ranges::find_if(
+        files, [](const std::string& name) { return name.starts_with("MANIFEST-"); });
+    return Error(Errc::kCorruption, path_ + "/" +
+                                        (manifest == files.end() ? "CURRENT" : *manifest) +
+                                        " is damaged: it does not list the table " + *unused +
+                                        ", whose writes would be lost");
+  }
+
   Result<std::optional<std::string>> Get(std::string_view key) const override {
     std::string value;
     const rocksdb::Status status = db_->Get(rocksdb::ReadOptions(), Slice(key), &value);
@@ -72,12 +94,14 @@ class ReadOnlyRows : public RowView {
 
 }  // namespace
 
-Result<std::unique_ptr<RowView>> OpenRocksReadOnly(const std::string& path) {
+Result<std::unique_ptr<RowView>> OpenRocksReadOnly(const std::string& path,
+                                                   std::span<const std::string> files) {
   if (HasMaintenanceEnded()) {
     return Error(Errc::kShuttingDown, "cannot read " + path + ": the process is exiting");
   }
   auto rows = std::make_unique<ReadOnlyRows>(path);
   if (Status opened = rows->Open(); !opened) return opened.error();
+  if (Status all = rows->CheckTablesAreUsed(files); !all) return all.error();
   return std::unique_ptr<RowView>(std::move(rows));
 }
 

@@ -91,7 +91,8 @@ class Backup {
   // Reads every byte and every record of a shard. kCorruption names the first that is not what the
   // manifest says.
   Status Verify(std::uint32_t shard) const;
-  // Only compares the files with their checksums, which finds damage in a fraction of the time.
+  // Compares the files with their checksums, and the shard's slot and key count with those of its
+  // source. It reads no record, and so finds damage in a fraction of the time.
   Status VerifyFiles(std::uint32_t shard) const;
   Status ForEach(std::uint32_t shard, const std::function<void(const BackupRecord&)>& visit) const;
   // The records from the key `start` on, in key order, until `visit` returns false.

@@ -1,9 +1,13 @@
 #include "server/node/backup/backup_server.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
+#include <vector>
 
+#include "kv/api/applied_file.h"
 #include "kv/base/check.h"
+#include "kv/base/file_checksum.h"
 
 namespace decree::node {
 namespace {
@@ -23,6 +27,42 @@ std::uint64_t BytesLeft(const store::SnapshotSource& files, const BackupRead& re
 }
 
 RpcResponse CutGone() { return RefusalOf({Errc::kNotFound, "the cut is gone"}); }
+
+// A checkpoint with the file kAppliedFile, which is served from memory. It has a checksum, so that
+// an incremental backup of an idle shard does not read it.
+class CheckpointWithState final : public store::SnapshotSource {
+ public:
+  CheckpointWithState(TransferSender::Files checkpoint, const AppliedState& state)
+      : checkpoint_(std::move(checkpoint)), state_(Encode(state)), files_(checkpoint_->files()) {
+    DECREE_CHECK(std::ranges::count(files_, kAppliedFile, &store::SnapshotFile::name) == 0);
+    FileChecksum sum;
+    sum.Add(state_);
+    files_.push_back({std::string(kAppliedFile), state_.size(), sum.Get()});
+  }
+
+  const std::vector<store::SnapshotFile>& files() const override { return files_; }
+  Result<std::string> Read(const std::string& file, std::uint64_t offset,
+                           std::size_t size) const override {
+    if (file != kAppliedFile) return checkpoint_->Read(file, offset, size);
+    return state_.substr(std::min<std::uint64_t>(offset, state_.size()), size);
+  }
+
+ private:
+  const TransferSender::Files checkpoint_;
+  const std::string state_;
+  std::vector<store::SnapshotFile> files_;
+};
+
+// The checkpoint holds at least what is applied now.
+void OpenWithState(ReplicaHost& host, TransferSender::Done done,
+                   std::shared_ptr<store::RowCut> cut = nullptr) {
+  const AppliedState state{host.context().facts().applied, host.context().facts().keys};
+  auto add_state = [state, done = std::move(done)](const Result<TransferSender::Files>& files) {
+    if (!files) return done(files.error());
+    done(TransferSender::Files(std::make_shared<CheckpointWithState>(*files, state)));
+  };
+  host.sender().Open(ReplicaId{}, std::move(add_state), std::move(cut));
+}
 
 }  // namespace
 
@@ -104,7 +144,7 @@ void BackupServer::Open(ReplicaHost& host, ViewPinner& pinner, const BackupOpen&
     if (!files) return reply(RefusalOf(files.error()));
     reply(ResponseOf(Add({key, disk, *files, fenced}), files->get()));
   };
-  host.sender().Open(ReplicaId{}, std::move(done));
+  OpenWithState(host, std::move(done));
 }
 
 void BackupServer::AddCut(const ReplicaHost& host, std::shared_ptr<store::RowCut> cut,
@@ -125,7 +165,7 @@ void BackupServer::OpenCut(ReplicaHost& host, std::uint64_t id, RpcReply reply) 
     opened->files = *files;
     reply(ResponseOf(id, files->get()));
   };
-  host.sender().Open(ReplicaId{}, std::move(done), std::move(cut));
+  OpenWithState(host, std::move(done), std::move(cut));
 }
 
 void BackupServer::Read(const BackupRead& read, RpcReply reply) {

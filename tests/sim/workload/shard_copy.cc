@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "kv/api/applied_file.h"
 #include "kv/engine/layered_view.h"
 #include "kv/engine/row_cut.h"
 #include "kv/state/state_machine.h"
@@ -11,6 +12,14 @@ namespace {
 
 constexpr Nanos kCopyCallTimeout = 1'500 * kMillis;
 constexpr std::size_t kChunkHashBytes = 8;
+
+bool HoldsStateIn(const std::string& applied_file, const store::RowView& checkpoint) {
+  const Result<AppliedState> source = Decode<AppliedState>(applied_file);
+  const auto facts = store::ReadFacts(checkpoint);
+  if (!source || !facts) return false;
+  const store::MachineFacts found = facts->value_or(store::MachineFacts());
+  return HoldsSourceState({found.applied, found.keys}, *source);
+}
 
 }  // namespace
 
@@ -94,11 +103,16 @@ std::unique_ptr<store::RowView> ShardCopy::Rows() const {
   if (!complete_) return nullptr;
   store::MemFiles files = files_;
   const auto undo = files.extract(std::string(store::kUndoFile));
+  const auto applied = files.extract(std::string(kAppliedFile));
   const Result<store::MemRows> unpacked = store::UnpackRows(files);
   if (!unpacked) return nullptr;
   store::RowBatch batch;
   for (const auto& [key, value] : *unpacked) batch.push_back({key, *value});
   const store::RowLayers checkpoint{{std::make_shared<store::RowTable>(store::ChangesOf(batch))}};
+  if (applied.empty() || !HoldsStateIn(applied.mapped(), store::LayeredView(checkpoint, nullptr))) {
+    client_.world().Fail("a backup of shard " + ToString(shard_.id) + " differs from its source");
+    return nullptr;
+  }
   auto rows = store::Undo(std::make_unique<store::LayeredView>(checkpoint, nullptr),
                           undo.empty() ? "" : undo.mapped());
   const auto facts = rows ? store::ReadFacts(**rows) : rows.error();
