@@ -88,6 +88,18 @@ def test_an_intermediate_ca_is_a_trust_anchor_and_its_expiry_counts(cluster):
     expect(done.returncode == 5, f"what only the root signed is not admitted: {done}")
 
 
+def test_a_node_sends_the_chain_in_its_certificate_file(cluster):
+    root, ca = Authority(cluster.path("root")), Authority(cluster.path("ca"), "intermediate")
+    _sign_again(ca.cert, ca.key, root, 1)
+    ca.issue("node")
+    with open(ca.cert, "rb") as issuer, open(ca.path("node.crt"), "ab") as chain:
+        chain.write(issuer.read())
+    flags = [*ca.flags("node")[:4], "--tls-ca", root.cert]
+    cluster.first(1, *flags)
+    done = cluster.cli(*flags, "put", "k", "v")
+    expect(done.returncode == 0, f"a client that trusts only the root: {done}")
+
+
 def test_an_unreadable_key_is_reported_with_the_reason(cluster):
     ca = Authority(cluster.path("ca"))
     ca.issue("node")
