@@ -111,6 +111,9 @@ def test_a_write_to_an_idle_shard_deletes_none_of_its_tables(cluster):
             break
     answer = _count(node)
     expect(answer.status == 503 and str(manifest).encode() in answer.body, answer.body)
+    for command in ("check", "compact"):
+        done = cluster.cli("--timeout", "2s", command)
+        expect(done.returncode != 0 and str(manifest).encode() in done.stderr, done)
     expect(tables <= _tables(node), "a table was deleted")
 
 

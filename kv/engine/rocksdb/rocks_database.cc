@@ -108,7 +108,8 @@ Result<std::shared_ptr<RocksDatabase>> OpenInstance(const std::string& path,
                                                     std::shared_ptr<CurrentFilter> filter) {
   options.compaction_filter_factory = NewFilterFactory(filter);
   options.listeners.push_back(std::make_shared<CompactionDamage>(use));
-  options.max_bytes_for_level_base = RocksSizing::Level1BytesAtOpen(*options.env, path);
+  if (options.paranoid_checks)  // otherwise it is only looked at, and never compacted
+    options.max_bytes_for_level_base = RocksSizing::Level1BytesAtOpen(*options.env, path);
   options.level0_file_num_compaction_trigger = RocksSizing::kCopiedLevel0Tables;
   std::unique_ptr<rocksdb::DB> db;
   if (const auto status = OpenRocks(options, path, access, &db); !status.ok()) {
@@ -457,6 +458,11 @@ Status RocksDatabase::CompactionResult(const rocksdb::Status& status) const {
   ReportIfUnreadable(*use_, status, path_);  // no listener hears of CompactFiles
   if (IsTableWithoutSpace(status)) {
     return Error(Errc::kNoSpace, path_ + ": compaction needs free space for the remaining keys");
+  }
+  // RocksDB does not name a damaged blob file, and another thread has read it.
+  if (status.IsCorruption() && has_blobs_) {
+    Status blobs = VerifyBeforeRewrite(".blob");
+    if (!blobs && blobs.error() == Errc::kCorruption) return blobs;
   }
   return ToWriteStatus(status, path_);
 }

@@ -53,7 +53,8 @@ void ShardCheck::Join(NodeId leader, Duration patience, Done done) {
 }
 
 void ShardCheck::Answer(const std::function<bool(const Waiter&)>& whom) {
-  Result<CheckedShard> verdict = Error(Errc::kUnavailable, "the shard has no leader");
+  Result<CheckedShard> verdict =
+      Error(Errc::kUnavailable, "the shard has no leader" + leaderless_because_);
   if (checked_.slot) verdict = checked_;
   std::vector<Waiter> answered;
   std::vector<Waiter> waiting;
@@ -126,6 +127,9 @@ void ShardCheck::OnMarked(const RpcResponse& response) {
     pause_ = kPause;
     return Collect();
   }
+  // Such as a replica that is closed because it is damaged.
+  if (response.code == Errc::kStaleMap && !response.detail.empty())
+    leaderless_because_ = " (" + response.detail + ")";
   const NodeId hint = response.code == Errc::kNotLeader ? response.leader : NodeId{};
   After(kPause, [hint](ShardCheck& self) { self.Begin(hint); });
 }

@@ -79,6 +79,7 @@ class ShardCheck : public std::enable_shared_from_this<ShardCheck> {
   CheckedShard checked_;
   std::vector<Waiter> waiters_;
   bool running_ = false;
+  std::string leaderless_because_;  // for the error, if a replica has said
   Instant marked_at_;  // or when one of them was last seen reading its rows
   Duration pause_{};
   std::size_t next_ = 0;
