@@ -189,9 +189,12 @@ class Incident:
                       if rng.random() < (0.3 if each.name.startswith(_PLACEMENT) else 0.9)]
             chosen = chosen or [rng.choice(replicas)]
         else:
-            chosen = [rng.choice([each for each in found if each not in replicas])]
+            others = [each for each in found if each not in replicas]
+            # A recovery leaves many directories, which must not crowd out the few at the top.
+            weights = [1 if self.disk in (each, each.parent) else 0.02 for each in others]
+            chosen = rng.choices(others, weights)
         for directory in chosen:
-            for path in harms.choose_files(rng, found[directory], rng.choice((1, 2, 2, 3))):
+            for path in harms.choose_files(rng, found[directory], rng.choices((1, 2), (5, 1))[0]):
                 with contextlib.suppress(FileNotFoundError):  # the node has just deleted it
                     how = harms.choose_harm(rng, path, copies.get(path))
                     self.store.damages.append(harms.Damage(

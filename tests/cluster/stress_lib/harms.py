@@ -1,4 +1,4 @@
-"""Chooses files of a data directory by walking it, and damages them. It knows no file format."""
+"""Chooses files of a data directory by walking it, and damages them. It reads no file format."""
 import collections
 import contextlib
 import os
@@ -9,6 +9,7 @@ from pathlib import Path
 from stress_lib.data import MIB
 
 _MAX_READ_BYTES = 32 * MIB  # only the reserve and the largest tables are longer
+_UNNEEDED = re.compile(r"/(OPTIONS-\d+|LOCK|RESERVE|prepare\.tmp|rows/[^/]+/(IDENTITY|\d+\.log))$")
 
 
 class Damage(collections.namedtuple("Damage", "node disk path how is_redundant")):
@@ -39,11 +40,17 @@ def files_by_directory(disk):
 
 
 def choose_files(rng, files, count):
-    """One file each of `count` kinds of names, so that many tables do not hide a single file."""
+    """One file each of `count` kinds of names, so that many tables do not hide a single file.
+
+    Files that nothing needs do not count, so that every choice can have an effect."""
     kinds = collections.defaultdict(list)
     for path in files:
         kinds[re.sub(r"\d[\da-f]*", "#", path.name)].append(path)
-    return [rng.choice(kinds[kind]) for kind in rng.sample(sorted(kinds), min(count, len(kinds)))]
+    chosen = []
+    for kind in rng.sample(sorted(kinds), len(kinds)):
+        if sum(not _UNNEEDED.search(str(path)) for path in chosen) < count:
+            chosen.append(rng.choice(kinds[kind]))
+    return chosen
 
 
 def read_copies(disk):

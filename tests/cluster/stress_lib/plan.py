@@ -32,16 +32,16 @@ class Planner:
         rng = self.rng
         # Only peers can repair damage, and each replica is another chance to harm a file.
         damage = "damage" in self.features
-        self.nodes = rng.choices((1, 2, 3, 4), (5, 2, 8, 1) if damage else (10, 2, 4, 1))[0]
+        self.nodes = rng.choices((1, 2, 3, 4), (3.5, 2, 8, 1) if damage else (10, 2, 4, 1))[0]
         shards = rng.choices(("auto", 1, 2, 4, 8, 16),
-                             (1, 1, 2, 4, 4, 2) if damage else (4, 3, 4, 3, 1, 1))[0]
+                             (1, 0.5, 1.5, 5, 5, 1) if damage else (4, 3, 4, 3, 1, 1))[0]
         if self.shape and rng.random() < 0.6:  # the shards then stay near their thresholds
             shards = self.shape.shards
         replicas = (1, 1, 2, 3) if "drains" in self.features else (1, 3, 3)
         self.shape = Shape(
             nodes=self.nodes, founded_together=self.nodes > 1 and rng.random() < 0.6,
             shards=shards,
-            replicas=rng.choice(replicas + (3, 3) if damage else replicas),
+            replicas=rng.choice(replicas + (3, 3, 3) if damage else replicas),
             disks=rng.choices((1, 2), (4, 1))[0],
             memory=rng.choices((None, "128MiB", "256MiB"), (6, 2, 1))[0],
             link_error=(rng.choice(REFUSED_LINKS)
@@ -132,6 +132,7 @@ def make_plan(seed, required=(), without=()):
         # Most stores begin as real ones do, with a load or with the restore of one.
         if number == 0 and can_load and rng.random() < 0.9:
             add(Kind.LOAD)
+            add("damage", chance=0.7)
             add("restore", chance=0.6)
         else:
             for _ in range(rng.randint(1, 4)):
@@ -140,7 +141,7 @@ def make_plan(seed, required=(), without=()):
         for _ in range(rng.randint(2, 4)):
             add(Kind.OPERATION, Kind.MEMBERSHIP, Kind.DISTURBANCE)
     add("prefix_restore", chance=0.7)
-    for _ in range(3):  # late, because it may end the life
+    for _ in range(3):
         add("damage")
     add("space", chance=0.7)
     # The last check also covers what a compaction makes of the final state, beside a snapshot.
