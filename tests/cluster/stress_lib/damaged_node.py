@@ -38,8 +38,7 @@ def _replace_node(store, node):
     """The steps of docs/operations.md for a node that has lost its last disk."""
     old_id = node.id
     store.stopped.add(node)
-    for disk in store.disks_of(node):
-        _empty(disk)
+    _empty(node.folder)
     # With the same name and address, the repair need not wait until the old ID is dead.
     store.rejoin(node, operations.facts_of(store, old_id)["name"])
     expect(node.id != old_id, f"an empty node came back as node {old_id}")
@@ -60,6 +59,9 @@ def _replace_disk(store, node, disk):
         return [each for each in operations.facts_of(store, node.id)["disks"]
                 if each["state"] in _RETIRED]
     old = store.wait(f"the old disk of node {node.number} is listed as failed", failed)[0]
+    # Otherwise the repair waits for five minutes, in case the disk is only not mounted.
+    if old["replicas"]:
+        operations.change_node(store, node.id, "drain-disk", {"disk": old["id"]})
     operations.change_node(store, node.id, "remove-disk", {"disk": old["id"]})
     store.wait(f"the old disk of node {node.number} is forgotten", lambda: not failed())
 
@@ -74,9 +76,10 @@ def replace_retired_disk(life, node, disk):
     facts = operations.facts_of(store, node.id)
     failed = (disk / "FAILED").exists() or any(
         Path(each["path"]) == disk and each["state"] in _RETIRED for each in facts["disks"])
-    if not node.alive() or (failed and len(store.disks_of(node)) == 1):
+    if not node.alive() or (failed and store.shape.disks == 1):
         node.ended(DEADLINE_S)
         store.expect_excused_exit(node)
+        expect(store.shape.disks == 1, f"node {node.number} has exited, and has another disk")
         life.note(f"(node {node.number} has exited, and joins again with empty directories)")
         _replace_node(store, node)
     elif failed:
