@@ -323,6 +323,9 @@ BackupRun::Outcome BackupRun::Copy(std::uint32_t shard, FrozenFiles& frozen,
   // take longer than the minute for which it keeps unread files.
   const PeriodicJob keep_alive(kCopyKeepAliveInterval, [&frozen] { frozen.KeepAlive(); });
   outcome.status = sink_.CopyShard(shard, source);
+  if (!outcome.status && outcome.status.error() == Errc::kCorruption) {
+    if (Status whole = frozen.AskForDamage(); !whole) outcome.status = std::move(whole);
+  }
   // Damaged bytes may be its disk's: another replica has others.
   if (!outcome.status && (outcome.status.error() == Errc::kCorruption || frozen.unreadable())) {
     outcome.source_failed = true;

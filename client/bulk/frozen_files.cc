@@ -292,6 +292,18 @@ void FrozenFiles::KeepAlive() {
               MakeCall<Method::kBackupRead>(shard_.id, kSlotMs, BackupRead{frozen_.id, {}, 0}));
 }
 
+Status FrozenFiles::AskForDamage() {
+  for (const FrozenFile& file : files()) {
+    const BackupRead end{frozen_.id, file.name, file.bytes};
+    const RpcResponse response =
+        calls_.Call(node_, MakeCall<Method::kBackupRead>(shard_.id, kSlotMs, end));
+    if (response.code == Errc::kCorruption)
+      return Error(response.code, "node " + ToString(node_) + ": " + response.detail);
+    if (response.code != Errc::kOk) break;
+  }
+  return {};
+}
+
 Result<std::string> FrozenFiles::Read(const std::string& file, std::uint64_t offset) {
   Error last;
   for (int tries = 0; tries < kReadTries;) {

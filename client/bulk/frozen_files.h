@@ -119,6 +119,9 @@ class FrozenFiles {
   // Some bytes from there on; none: the end of the file. Waits while the node has other things to
   // do.
   Result<std::string> Read(const std::string& file, std::uint64_t offset);
+  // After a file has arrived with a wrong checksum. kCorruption: the node has found the same, and
+  // names its own file.
+  Status AskForDamage();
   // Counts as a read, so that the node does not drop the files. Format level 2.
   void KeepAlive();
 

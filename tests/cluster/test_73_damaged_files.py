@@ -117,8 +117,9 @@ def test_the_only_copy_keeps_serving_its_other_keys(cluster):
     checked = cluster.cli("check")
     expect(checked.returncode == 1 and b"damaged files: node 1" in checked.stderr, checked)
     wait_until("the alarm", lambda: b"damaged files of shard 0" in cluster.cli("status").stdout, 30)
-    compacted = cluster.cli("compact")
-    expect(compacted.returncode == 1 and str(blob).encode() in compacted.stderr, compacted)
+    for command in (("backup", cluster.path("backup")), ("compact",)):
+        done = cluster.cli(*command)
+        expect(done.returncode == 1 and str(blob).encode() in done.stderr, done)
 
 
 def test_a_replica_without_room_for_its_repair_stays_open(cluster):

@@ -25,7 +25,7 @@ std::string PathIn(const std::string& directory, const std::string& name) {
 
 // Empty if the file is too large to name a manifest.
 Result<std::string> ReadCurrent(Files& files, const std::string& directory) {
-  Result<std::string> text =
+  const Result<std::string> text =
       ReadWholeFile(files, PathIn(directory, "CURRENT"), kMaxOneLineFileBytes);
   return !text && text.error() == Errc::kCorruption ? std::string() : text;
 }

@@ -126,7 +126,8 @@ Result<std::shared_ptr<RocksDatabase>> OpenStoredRows(const RowsDirectory& rows,
   }
   // The slot follows from the tables, and reading it would open one of them twice.
   const RowsState wanted = expected.tables ? RowsState{{}, expected.tables} : expected;
-  if (Status whole = CheckDirectory(rows.path, rows.shared, wanted); !whole) return whole.error();
+  const Status whole = CheckDirectory(rows.path, rows.shared, wanted);
+  if (!whole) return whole.error();
   // A compaction may change the tables at once.
   return Compared(OpenRocksDatabase(rows.path, false, rows.shared, rows.use, rows.filter), files,
                   rows.path, {expected.applied, std::nullopt});

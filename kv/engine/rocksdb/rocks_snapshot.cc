@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <map>
 #include <mutex>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -63,7 +64,7 @@ class RocksSnapshot : public SnapshotSource {
                            std::size_t size) const override {
     for (const SnapshotFile& known : files_) {
       if (known.name != file) continue;
-      if (offset >= known.bytes) return std::string();
+      if (offset >= known.bytes) return ReadEnd(known);
       const auto opened = filesystem_->Open(directory_ + "/" + file, File::Mode::kRead);
       Result<std::string> bytes =
           opened ? (*opened)->ReadAt(offset, std::min<std::uint64_t>(size, known.bytes - offset))
@@ -103,10 +104,21 @@ class RocksSnapshot : public SnapshotSource {
     read.bytes = offset + bytes.size();
     if (read.bytes < file.bytes) return;
     if (read.sum.Get() != file.checksum) {
-      ReportSuspicion(*use_, {Errc::kCorruption,
-                              origin_ + "/" + file.name + " does not match its checksum"});
+      mismatched_.insert(file.name);
+      ReportSuspicion(*use_, Mismatch(file));
     }
     progress_.erase(file.name);
+  }
+
+  Error Mismatch(const SnapshotFile& file) const {
+    return {Errc::kCorruption, origin_ + "/" + file.name + " does not match its checksum"};
+  }
+
+  // A reader that has got wrong bytes asks for the end, to learn whether the file is to blame.
+  Result<std::string> ReadEnd(const SnapshotFile& file) const {
+    const std::lock_guard lock(mutex_);
+    if (mismatched_.contains(file.name)) return Mismatch(file);
+    return std::string();
   }
 
   const std::string directory_;
@@ -117,6 +129,7 @@ class RocksSnapshot : public SnapshotSource {
   std::vector<SnapshotFile> files_;
   mutable std::mutex mutex_;  // between reads
   mutable std::map<std::string, Progress> progress_;
+  mutable std::set<std::string> mismatched_;
 };
 
 rocksdb::Status CreateCheckpoint(RocksDatabase& database, const std::string& directory) {
