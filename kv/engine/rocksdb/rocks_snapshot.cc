@@ -64,7 +64,8 @@ class RocksSnapshot : public SnapshotSource {
                            std::size_t size) const override {
     for (const SnapshotFile& known : files_) {
       if (known.name != file) continue;
-      if (offset >= known.bytes) return ReadEnd(known);
+      if (HasMismatched(known)) return Mismatch(known);
+      if (offset >= known.bytes) return std::string();
       const auto opened = filesystem_->Open(directory_ + "/" + file, File::Mode::kRead);
       Result<std::string> bytes =
           opened ? (*opened)->ReadAt(offset, std::min<std::uint64_t>(size, known.bytes - offset))
@@ -114,11 +115,10 @@ class RocksSnapshot : public SnapshotSource {
     return {Errc::kCorruption, origin_ + "/" + file.name + " does not match its checksum"};
   }
 
-  // A reader that has got wrong bytes asks for the end, to learn whether the file is to blame.
-  Result<std::string> ReadEnd(const SnapshotFile& file) const {
+  // A reader that has got wrong bytes reads once more, to learn whether the file is to blame.
+  bool HasMismatched(const SnapshotFile& file) const {
     const std::lock_guard lock(mutex_);
-    if (mismatched_.contains(file.name)) return Mismatch(file);
-    return std::string();
+    return mismatched_.contains(file.name);
   }
 
   const std::string directory_;
