@@ -18,7 +18,9 @@ Error Damaged(const LogSegments& segments, std::uint64_t sequence, std::uint64_t
 }
 
 // The newest segment knows the tail: its header has it as of its beginning, its records move it on.
-Result<std::uint64_t> FindFirst(const LogSegments& segments, const SegmentBytes& segment) {
+// Damage in it may hide such a record, and a segment that was rightly removed would get the blame.
+Result<std::uint64_t> FindFirst(const LogSegments& segments, const SegmentBytes& segment,
+                                ControlRecord synced) {
   const std::uint64_t newest = segment.header.sequence;
   std::uint64_t first = segment.header.first;
   const Result<SegmentScan> scan =
@@ -30,6 +32,12 @@ Result<std::uint64_t> FindFirst(const LogSegments& segments, const SegmentBytes&
         return {};
       });
   if (!scan) return scan.error();
+  if (scan->damaged && !DECREE_BUG(CORRUPT_IS_ABSENT)) {
+    return Damaged(segments, newest, scan->end, "damaged record");
+  }
+  if (EndsTooEarly(newest, scan->end, synced)) {
+    return Damaged(segments, newest, scan->end, "damaged or missing record");
+  }
   return first;
 }
 
@@ -150,7 +158,7 @@ Result<RecoveredLog> RecoverLog(LogSegments& segments, bool create, ControlRecor
   RecoveredLog log;
   const Result<SegmentBytes> newest = segments.Read(found->back());
   if (!newest) return newest.error();
-  const Result<std::uint64_t> first = FindFirst(segments, *newest);
+  const Result<std::uint64_t> first = FindFirst(segments, *newest, synced);
   if (!first) return first.error();
   log.first = *first;
   for (const std::uint64_t sequence : *found) {
@@ -175,9 +183,6 @@ Result<RecoveredLog> RecoverLog(LogSegments& segments, bool create, ControlRecor
                                   : ReplaySegment(segments, segments.Read(sequence), false, &log);
     if (!scan) return scan.error();
     last = *scan;
-  }
-  if (EndsTooEarly(found->back(), last.end, synced)) {
-    return Damaged(segments, found->back(), last.end, "damaged or missing record");
   }
   const Status opened = OpenCurrent(segments, newest->header, last, &log);
   if (!opened) return opened.error();

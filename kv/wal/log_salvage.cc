@@ -69,6 +69,10 @@ void SalvagedLog::NoteDamage(std::uint64_t sequence, const std::string& what) {
 
 void SalvagedLog::NoteGap(std::uint64_t sequence, const std::string& what) {
   NoteDamage(sequence, what);
+  BeginGap();
+}
+
+void SalvagedLog::BeginGap() {
   has_gaps_ = true;
   wrote_after_gap_.clear();
 }
@@ -84,19 +88,23 @@ Status SalvagedLog::ReadSegments() {
   const Result<std::uint64_t> tail = FindTail();
   if (!tail) return tail.error();
   if (sequences_.empty() || sequences_.back() < *tail) NoteGap(*tail, "the log has no segments");
-  // The older segments then have an outdated tail, whose gaps must not take the blame.
-  const bool lacks_newest = !sequences_.empty() && sequences_.back() < synced_.sequence;
-  if (lacks_newest) NoteDamage(synced_.sequence, "log segment is missing");
+  std::optional<std::uint64_t> first_missing;
   std::uint64_t expected = *tail;
   for (const std::uint64_t sequence : sequences_) {
     if (sequence < *tail) continue;
-    if (sequence != expected) NoteGap(expected, "log segment is missing");
+    if (sequence != expected) {
+      first_missing = first_missing.value_or(expected);
+      BeginGap();
+    }
     expected = sequence + 1;
     const Result<Segment> segment = ReadSegment(sequence);
     if (!segment) return segment.error();
     Replay(*segment, sequence == sequences_.back());
   }
+  const bool lacks_newest = !sequences_.empty() && sequences_.back() < synced_.sequence;
   if (lacks_newest) NoteGap(synced_.sequence, "log segment is missing");
+  // Last, because other damage may hide the record which says that this segment is obsolete.
+  if (first_missing) NoteDamage(*first_missing, "log segment is missing");
   return {};
 }
 

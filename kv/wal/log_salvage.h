@@ -57,6 +57,7 @@ class SalvagedLog final : public Log {
   bool Take(const LogRecord& record);  // false: it is malformed
   void NoteDamage(std::uint64_t sequence, const std::string& what);
   void NoteGap(std::uint64_t sequence, const std::string& what);
+  void BeginGap();
   std::string EncodeRecords(const SegmentHeader& header);
 
   const std::string directory_;

@@ -7,6 +7,7 @@
 
 #include "kv/engine/rocksdb/file_disk.h"
 #include "kv/fs/control_file.h"
+#include "kv/wal/log_format.h"
 #include "tests/store/temp_dir.h"
 #include "tests/store/test_disk.h"
 
@@ -68,6 +69,22 @@ TEST_F(FileDiskControlTest, TheNewestSegmentMustHaveEveryReportedRecord) {
   disk.reset();
   Overwrite(segment, older);
   EXPECT_THAT(Refusal(), testing::HasSubstr(segment + ": damaged or missing record"));
+}
+
+TEST_F(FileDiskControlTest, DamageThatHidesTheTailDoesNotBlameAnObsoleteSegment) {
+  auto disk = TryOpen().value();
+  const std::string obsolete = Newest("log", ".log");
+  while (Newest("log", ".log") == obsolete) Vote(*disk, 1);
+  disk->log().Trim(Key(1, 1), Slot{slot_});
+  Vote(*disk, 3);
+  disk.reset();
+  const std::string segment = Newest("log", ".log");
+  std::filesystem::remove(obsolete);
+  ASSERT_EQ(Refusal(), "it opens");
+  std::string damaged = Read(segment);
+  damaged.at(kSegmentHeaderBytes + kRecordHeaderBytes) ^= 1;
+  Overwrite(segment, damaged);
+  EXPECT_THAT(Refusal(), testing::HasSubstr(segment + ": damaged"));
 }
 
 TEST_F(FileDiskControlTest, ARunningLogDoesNotRecoverAReplicaFromADamagedSegment) {
