@@ -1,5 +1,7 @@
 // What the Caller does when an attempt or a whole call runs out of time.
 #include <algorithm>
+#include <string>
+#include <utility>
 #include <vector>
 
 #include "kv/base/mark.h"
@@ -13,8 +15,11 @@ constexpr unsigned kMaxTimeoutFactor = 8;  // times attempt_timeout
 constexpr unsigned kMaxHedges = 2;         // of a call
 constexpr Duration kMinHedgeDelay = 25ms;
 
-Error NoResponseFrom(NodeId node) {
-  return {Errc::kUnavailable, "no response from node " + ToString(node)};
+// The deadline may fall into any attempt, also one that would have been refused like the last.
+Error NoResponseFrom(NodeId node, const Error& last_refusal = {}) {
+  std::string detail = "no response from node " + ToString(node);
+  if (!last_refusal.detail().empty()) detail += "; the last refusal: " + last_refusal.detail();
+  return {Errc::kUnavailable, std::move(detail)};
 }
 
 Error ReadTooSlow(NodeId node) {
@@ -112,7 +117,7 @@ void Caller::GiveUp(Call& call) {
   if (call.attempts.unanswered > 0 && (call.Writes() || reason != Errc::kBusy)) {
     SOMETIMES(caller_unanswered_to_the_end);
     if (const NodeId slow = SlowNodeOf(call)) return Fail(call, ReadTooSlow(slow));
-    reason = NoResponseFrom(call.attempts.target);
+    reason = NoResponseFrom(call.attempts.target, reason);
   }
   // A read that was merely in a hurry says nothing about its node.
   const bool unreachable = call.attempts.silences > 0 || call.attempts.unanswered == 0;

@@ -56,7 +56,7 @@ void HintCollector::RefuseUnreadable(WriteQueue& queue) {
 }
 
 void HintCollector::Add(const CommandView& command, std::vector<CheckedRange> ranges) {
-  commands_.push_back({machine_.facts().applied, std::move(ranges)});
+  commands_.push_back({.as_of = machine_.facts().applied, .ranges = std::move(ranges)});
   keys_.clear();
   VisitKeys(command, [this](const KeyAccess& access) { keys_.push_back(access); });
   commands_.back().keys = keys_.size();

@@ -45,7 +45,7 @@ class HintCollector {
     std::vector<CheckedRange> ranges;  // one for each check; without rows below format level 5
     std::size_t keys = 0;
     std::size_t pending_reads = 0;
-    std::optional<Error> unreadable = {};  // one of its rows is damaged
+    std::optional<Error> unreadable;  // one of its rows is damaged
   };
 
   void Add(const CommandView& command, std::vector<CheckedRange> ranges);
