@@ -115,6 +115,24 @@ def test_a_member_of_a_cluster_with_one_replica_waits_for_its_disk(cluster):
     _survives_a_missing_mount(node, cluster.path("second"))
 
 
+def test_a_member_whose_only_disk_is_missing_does_not_join_as_a_new_node(cluster):
+    first = cluster.first(8, "--replicas", "1")
+    _fill(cluster)
+    node = cluster.join()
+    wait_until("it has shards", lambda: _disks(node)[0]["replicas"] > 1 and cluster.healthy(), 90)
+    node.terminate()
+    os.rename(node.folder, node.folder + ".disk")
+    os.mkdir(node.folder)
+    for _ in range(2):
+        reason = _expect_refusal(node, node.folder)
+        expect("decree backup --partial" in reason, reason)
+    expect(len(first.get_json("/v1/admin/nodes")["nodes"]) == 2, "it has joined")
+    shutil.rmtree(node.folder)
+    os.rename(node.folder + ".disk", node.folder)
+    node.start()
+    _expect_all_keys(node)
+
+
 def test_a_disk_whose_shards_have_other_copies_is_replaced(cluster):
     node = _member_with_two_disks(cluster, others=2, replicas=3)
     node.set(dead_node_delay_s=15)

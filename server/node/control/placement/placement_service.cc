@@ -9,6 +9,7 @@
 #include "rebalance/placement/founding.h"
 #include "server/node/admin/admin_json.h"
 #include "server/node/admin/admin_snapshots.h"
+#include "server/node/control/startup/missing_disk_check.h"
 
 namespace decree::node {
 namespace {
@@ -150,6 +151,9 @@ void PlacementService::RegisterJoiner(const WithLevel<JoinRequest>& join, RpcRep
     return reply(Refusal(Errc::kImpossible, "the cluster uses format level " +
                                                 std::to_string(level) + ", this node supports " +
                                                 std::to_string(supported) + "; upgrade this node"));
+  }
+  if (const Status known = CheckJoinerLacksNoOnlyCopy(*desk_.state(), join.body.node); !known) {
+    return reply(Refusal(known.error().code(), known.error().detail()));
   }
   const rebalance::RegisterNode plain{join.body.node};
   rebalance::PlacementChange change = plain;

@@ -62,7 +62,40 @@ std::string NameLackingShards(std::size_t shards, bool placement) {
          (placement ? " and the placement group" : "");
 }
 
+// A join that is repeated finds the member that it has added.
+bool IsEmptied(const rebalance::NodeRecord& member, const rebalance::NodeRecord& joiner) {
+  const bool same = member.rpc == joiner.rpc || member.name == joiner.name;
+  const auto disks = &rebalance::DiskRecord::incarnation;
+  const auto shared = std::ranges::find_first_of(member.disks, joiner.disks, {}, disks, disks);
+  return same && member.state != rebalance::NodeState::kRemoved && shared == member.disks.end();
+}
+
+std::size_t CountOnlyCopies(const ShardMap& map, NodeId node) {
+  return static_cast<std::size_t>(std::ranges::count_if(map.Ids(), [&](ShardId shard) {
+    return std::ranges::all_of(map.Find(shard)->replicas, [&](const ReplicaPlace& place) {
+      return !place.voter || place.node == node;
+    });
+  }));
+}
+
 }  // namespace
+
+Status CheckJoinerLacksNoOnlyCopy(const rebalance::PlacementState& state,
+                                  const rebalance::NodeRecord& joiner) {
+  if (joiner.id || joiner.disks.empty() || DECREE_BUG(MOUNT_POINT_ADOPTED)) return {};
+  for (const auto& [id, member] : state.nodes()) {
+    const std::size_t shards = IsEmptied(member, joiner) ? CountOnlyCopies(state.Map(), id) : 0;
+    if (shards == 0) continue;
+    return Error(Errc::kImpossible,
+                 joiner.disks.front().path + " holds no data, and node " + ToString(id) +
+                     ", which has the same address or name, has the only copy of " +
+                     NameLackingShards(shards, false) +
+                     ". Mount that disk and start again. If it is gone for good, run `decree "
+                     "backup --partial DIR`, and restore that or an earlier backup into a new "
+                     "cluster");
+  }
+  return {};
+}
 
 Status CheckNoOnlyCopyIsMissing(const std::vector<store::Disk*>& disks, const std::string& path) {
   const DiskInventory inventory = TakeInventory(disks);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "kv/engine/disk.h"
+#include "rebalance/placement/placement.h"
 
 namespace decree::node {
 
@@ -15,5 +16,10 @@ namespace decree::node {
 // if its newest saved map gives it the only vote of a shard, and none of `disks` has that replica.
 // A learner on another node is no substitute, since it may lack acknowledged writes.
 Status CheckNoOnlyCopyIsMissing(const std::vector<store::Disk*>& disks, const std::string& path);
+
+// The same for a node all of whose directories are empty, so only the cluster can know it.
+// kImpossible if a member with the joiner's address or name has the only vote of a shard.
+Status CheckJoinerLacksNoOnlyCopy(const rebalance::PlacementState& state,
+                                  const rebalance::NodeRecord& joiner);
 
 }  // namespace decree::node
