@@ -133,6 +133,19 @@ Status VisitRows(const store::RowView& rows, const ShardRange& range, std::strin
   return cursor->status();
 }
 
+// The count includes the keys of other shards until the sweep after a split has ended. So it does
+// for a shard that was taken from the files of its parent.
+Status CompareKeyCount(const std::string& shard_directory, const store::MachineFacts& facts,
+                       const RowsSummary& rows) {
+  const bool exact = !facts.split.sweep_from && facts.split.range.depth == rows.range.depth;
+  const std::uint64_t records = rows.lasting.records + rows.expiring.records;
+  if (!exact || records == facts.keys) return {};
+  return Error(Errc::kCorruption,
+               shard_directory + " stores " + std::to_string(records) + " keys but counts " +
+                   std::to_string(facts.keys) +
+                   ": its store had lost writes before the backup; a restore brings back the rest");
+}
+
 }  // namespace
 
 std::string ChecksumText(const std::string& checksum) {
@@ -212,6 +225,7 @@ Result<RowsSummary> Summarize(const std::string& shard_directory,
     return true;
   });
   if (!read) return read.error();
+  summary.key_count = CompareKeyCount(shard_directory, **facts, summary);
   return summary;
 }
 

@@ -32,6 +32,8 @@ struct RowsSummary {
   RecordTotals lasting;
   RecordTotals expiring;
   ShardRange range;
+  // kCorruption if the store had lost keys before the backup. The rest can still be restored.
+  Status key_count;
 
   bool Has(const BackupRange& wanted) const {
     return range.depth == wanted.depth && (range.depth == 0 || range.shard.value == wanted.id);

@@ -121,7 +121,7 @@ Status Backup::Verify(std::uint32_t shard) const {
   if (!rows) return rows.error();
   const bool same = rows->slot == wanted.slot && rows->lasting == wanted.lasting &&
                     rows->expiring == wanted.expiring && rows->Has(wanted.range);
-  if (same) return {};
+  if (same) return rows->key_count;
   return Error(Errc::kCorruption, place + ": the records do not match the manifest");
 }
 

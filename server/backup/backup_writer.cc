@@ -142,6 +142,7 @@ struct BackupWriter::Impl {
   std::optional<Backup> base;
   std::mutex mutex;
   std::map<std::uint32_t, BackupShard> done;
+  std::map<std::uint32_t, Status> key_counts;  // of the same shards
 };
 
 // What lies there already, of a try that was broken off. Nobody may have synced it.
@@ -311,7 +312,15 @@ Status BackupWriter::CopyShard(std::uint32_t shard, const BackupSource& source) 
   copied.expiring = rows->expiring;
   const std::lock_guard lock(impl_->mutex);
   impl_->done[shard] = std::move(copied);
+  impl_->key_counts[shard] = rows->key_count;
   return {};
+}
+
+Status BackupWriter::CheckKeyCount(std::uint32_t shard) const {
+  const std::lock_guard lock(impl_->mutex);
+  const auto found = impl_->key_counts.find(shard);
+  if (found != impl_->key_counts.end()) return found->second;
+  return Error(Errc::kNotFound, "shard " + std::to_string(shard) + " was not copied");
 }
 
 std::uint64_t BackupWriter::SlotOf(std::uint32_t shard) const {

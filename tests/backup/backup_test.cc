@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <fstream>
 #include <future>
+#include <map>
 #include <set>
 
 #include "kv/engine/rocksdb/file_disk.h"
@@ -40,6 +41,8 @@ class BackupTest : public testing::Test {
              WallMs expires_at_ms = 0) {
     store::MachineFacts facts;
     facts.applied = Slot{++slot_};
+    keys_[shard].insert(key);
+    facts.keys = keys_[shard].size();
     const store::DataRow row{slot_, expires_at_ms, value};
     ASSERT_TRUE(engines_[shard]->Write(
         {store::FactsRow(facts), {store::DataKey(key), store::DataValue(row)}}));
@@ -104,6 +107,7 @@ class BackupTest : public testing::Test {
   std::unique_ptr<store::Disk> disk_;
   std::vector<std::unique_ptr<store::Engine>> engines_;
   std::uint64_t slot_ = 0;
+  std::map<std::uint32_t, std::set<std::string>> keys_;
   int tables_read_ = 0;  // from the source
   bool spoil_ = false;
 };

@@ -121,6 +121,18 @@ def test_a_backup_that_0_7_0_made_of_a_damaged_manifest_is_refused(cluster):
     expect(done.returncode == 1 and says[0].encode() in done.stderr, f"{done}")
 
 
+def test_a_backup_of_a_store_that_had_lost_keys_fails_verification_and_restores(cluster):
+    """Release 0.7.0 made both backups after it had rolled back 40 of 50 keys for good."""
+    cluster.first(1)
+    copy = Path(shutil.copytree(TESTDATA / "rolled_back", cluster.path("rolled_back")))
+    for backup in (str(copy / "later_directory"), f"file://{copy}/later_location"):
+        done = cluster.cli("backup", "verify", backup)
+        expect(done.returncode == 1 and b"stores 10 keys but counts 50" in done.stderr, f"{done}")
+    done = cluster.cli("restore", str(copy / "later_directory"))
+    expect(done.returncode == 0, f"{done}")
+    expect(len(cluster.cli("export", "-").stdout.splitlines()) == 10, "the remaining keys")
+
+
 def test_the_backups_of_all_releases_still_verify_and_restore(cluster):
     cluster.first(1)
     for manifest in sorted((TESTDATA / "formats").glob("v*/backup*/MANIFEST")):

@@ -147,6 +147,7 @@ Result<VerifyReport> VerifyAtLocation(const Repository& repository, const Backup
     std::error_code left_to_the_end;
     std::filesystem::remove_all((*scratch)->path() + "/shard-" + std::to_string(shard),
                                 left_to_the_end);
+    if (fetched) fetched = fetcher.writer().CheckKeyCount(shard);
     if (fetched || fetched.error() != Errc::kCorruption) return fetched;
     const std::lock_guard lock(mutex);
     report.damaged[index.shards[shard].id] = fetched.error();

@@ -89,7 +89,7 @@ class Backup {
   const std::string& directory() const { return directory_; }   // as it was opened
   const BackupManifest& manifest() const { return manifest_; }  // as it was written
   // Reads every byte and every record of a shard. kCorruption names the first that is not what the
-  // manifest says.
+  // manifest says, or a shard whose records disagree with its key count.
   Status Verify(std::uint32_t shard) const;
   // Compares the files with their checksums, and the shard's slot and key count with those of its
   // source. It reads no record, and so finds damage in a fraction of the time.
@@ -143,6 +143,8 @@ class BackupWriter {
   // what was read stays. kCorruption: what came is damaged. kConflict: the shard has split.
   Status CopyShard(std::uint32_t shard, const BackupSource& source);
   std::uint64_t SlotOf(std::uint32_t shard) const;  // as it was copied last; 0: it was not
+  // Of a shard that was copied. kCorruption: its store had lost keys, as Backup::Verify will say.
+  Status CheckKeyCount(std::uint32_t shard) const;
   // Once every shard was copied: from now on it is a backup.
   Result<BackupManifest> Finish();
   // The same, once every shard but the missing ones was copied. With gaps it is a partial backup.
