@@ -51,7 +51,7 @@ def _unmounted(directory):
 def _expect_refusal(node, directory):
     node.spawn()
     expect(node.ended(20) == 1, node.log())
-    reason = node.log().splitlines()[-1]
+    reason = [line for line in node.log().splitlines() if "level=error" in line][-1]
     expect(f"{directory} holds no data" in reason and "Mount that disk" in reason, reason)
     return reason
 
