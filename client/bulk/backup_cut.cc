@@ -91,6 +91,16 @@ Status BackupCut::FreezeOneInstant(const Client& db) {
   return opened ? OpenCuts() : opened;
 }
 
+// A shard without a leader is worth minutes of waiting, unless none of its voters can open.
+Status BackupCut::CheckAnyUndamaged() {
+  const auto map = calls_.FetchMap(kCutMapTimeout);
+  if (!map) return {};
+  return ForEachShard(shards(), kCutThreads, [&](std::uint32_t shard) {
+    if (Interrupted()) return Status(GivenUp());
+    return FrozenFiles::CheckAnyUndamaged(calls_, **map, shards_[shard], *sources_[shard].failed);
+  });
+}
+
 // In several calls, so that an interrupt is noticed.
 Result<std::shared_ptr<const ReadSnapshotId>> BackupCut::TakeSnapshot(const Client& db) {
   BackupSources sources{.avoided = sources_.front().failed->Nodes()};
@@ -108,6 +118,9 @@ Result<std::shared_ptr<const ReadSnapshotId>> BackupCut::TakeSnapshot(const Clie
     const bool may_pass = IsRetryable(taken.code) || taken.code == Errc::kImpossible;
     if (!may_pass || std::chrono::steady_clock::now() > deadline) {
       return Error(taken.code, taken.detail);
+    }
+    if (taken.code == Errc::kUnavailable) {
+      if (const Status any = CheckAnyUndamaged(); !any) return any.error();
     }
     std::this_thread::sleep_for(kTakePause);
   }

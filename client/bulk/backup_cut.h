@@ -40,6 +40,7 @@ class BackupCut {
   Status OpenAll(bool keep);
   void ProbeSources();
   Result<std::shared_ptr<const ReadSnapshotId>> TakeSnapshot(const Client& db);
+  Status CheckAnyUndamaged();
   Status OpenCuts();
   Status FreezeBehindFence(ClientBackend& backend, std::chrono::milliseconds fence_duration);
   Status KeepAlive(std::uint32_t shard);

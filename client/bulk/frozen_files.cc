@@ -258,6 +258,20 @@ Result<NodeId> FrozenFiles::FindUndamaged(const ShardMap& map, ShardId shard,
                "shard " + ToString(shard) + " has no undamaged replica" + reasons);
 }
 
+Status FrozenFiles::CheckAnyUndamaged(client::NodeCaller& calls, const ShardMap& map,
+                                      ShardAtDepth shard, FailedSources& failed) {
+  const ShardEntry* entry = map.Find(shard.id);
+  if (entry == nullptr) return {};
+  for (const NodeId node : NodesOf(*entry, failed)) {
+    const RpcResponse response =
+        calls.Call(node, RpcRequest{Method::kBackupSlot, shard.id, kSlotMs, {}, {shard.depth}});
+    if (response.code != Errc::kCorruption) return {};
+    failed.AddRefusal(node, shard.id, response.detail);
+  }
+  const Result<NodeId> other = FindUndamaged(map, shard.id, failed);
+  return !other && other.error() == Errc::kCorruption ? other.error() : Status();
+}
+
 Status FrozenFiles::CheckLeader(client::NodeCaller& calls, const ShardMap& map,
                                 ShardAtDepth shard) {
   const ShardEntry* entry = map.Find(shard.id);

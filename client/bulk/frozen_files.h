@@ -106,6 +106,9 @@ class FrozenFiles {
                            FailedSources& failed);
   // The best voter that has not refused the shard as damaged. kCorruption: there is none.
   static Result<NodeId> FindUndamaged(const ShardMap& map, ShardId shard, FailedSources& failed);
+  // Asks the voters until one does not report its replica as damaged. kCorruption: all of them do.
+  static Status CheckAnyUndamaged(client::NodeCaller& calls, const ShardMap& map,
+                                  ShardAtDepth shard, FailedSources& failed);
   static Status CheckLeader(client::NodeCaller& calls, const ShardMap& map, ShardAtDepth shard);
   ~FrozenFiles();
 

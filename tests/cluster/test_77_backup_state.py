@@ -179,6 +179,19 @@ def test_a_single_node_with_a_damaged_manifest_fails_its_backup_at_once(cluster)
         node.kill()
 
 
+def test_a_backup_does_not_wait_for_an_only_copy_that_cannot_open(cluster):
+    first = cluster.first(1, "--replicas", "1")
+    cluster.join()
+    filled_cluster(cluster, records_in(120, 100))
+    take_backup(cluster, cluster.path("flushes/backup"))
+    first.terminate()
+    current = next(Path(first.folder).glob("rows/0-*/CURRENT"))
+    current.write_bytes(b"damaged")
+    first.start()
+    done = cluster.cli("backup", cluster.path("backup"), seconds=60)
+    expect(done.returncode == 1 and str(current).encode() in done.stderr, f"{done}")
+
+
 def test_a_scheduled_backup_reports_a_damaged_manifest(cluster):
     url = "file://" + cluster.path("location")
     node = cluster.first(1, "--backup-to", url, "--backup-every", "300ms")

@@ -283,6 +283,10 @@ std::string ReplicaTable::WhyAbsent(ShardId shard) const {
   return "this node's replica of shard " + ToString(shard) + " is damaged: " + damage->detail();
 }
 
+bool ReplicaTable::IsClosedByDamage(ShardId shard) const {
+  return repairs_.DamageOf(shard) != nullptr && !FindShard(shard);
+}
+
 void ReplicaTable::ForEach(const std::function<void(ShardReplica&)>& visit) const {
   for (const auto& [key, entry] : entries_) {
     if (!entry.replica->host().closed()) visit(*entry.replica);

@@ -197,6 +197,9 @@ void RequestDispatcher::Handle(const RpcRequest& request, RpcReply&& reply) {
   constexpr bool kNeedsReplica = TraitsOf(kMethod).executor == MethodTraits::Executor::kRange ||
                                  kMethod == Method::kChangeMembers ||
                                  kMethod == Method::kSnapshotOpen;
+  if (kMethod == Method::kBackupSlot && replicas_.IsClosedByDamage(request.shard)) {
+    return reply(Reject(Errc::kCorruption, replicas_.WhyAbsent(request.shard)));
+  }
   const auto replica = kNeedsReplica ? ReplicaFor(request.shard, reply) : nullptr;
   if (kNeedsReplica && !replica) return;
   if constexpr (kMethod == Method::kBackupSlot) {
