@@ -218,3 +218,12 @@ def test_an_export_resumes_only_within_its_snapshot(cluster):
     run(cluster, "export", "--snapshot", path)
     left = [name for name in os.listdir(cluster.folder) if ".part" in name]
     expect(not left and metric(cluster, "decree_read_snapshots") == 0, f"{left}")
+
+
+def test_an_export_waits_for_its_snapshot_only_until_the_timeout(cluster):
+    node = cluster.first(1)
+    node.process.send_signal(signal.SIGSTOP)
+    # The time limit is just below the library's default for taking a snapshot.
+    done = cluster.cli("--timeout", "100ms", "export", "--snapshot", "-", seconds=9.5)
+    expect(done.returncode == 5 and not done.stdout, f"{done}")
+    node.kill()

@@ -43,10 +43,10 @@ Status ExportSnapshot::Renew(std::chrono::milliseconds timeout) const {
 
 Result<std::unique_ptr<ExportSnapshot>> ExportSnapshot::Take(const Client& db,
                                                              const std::string& prefix,
-                                                             const std::string& id_file) {
+                                                             const std::string& id_file,
+                                                             std::chrono::milliseconds timeout) {
   const OperationResult taken =
-      bulk::StartOperation(db, TakeSnapshotOperation({.prefix = prefix}, kDefaultTakeTimeout))
-          .get();
+      bulk::StartOperation(db, TakeSnapshotOperation({.prefix = prefix}, timeout)).get();
   if (taken.code != Errc::kOk) return detail::ToError(taken);
   auto snapshot = std::make_unique<ExportSnapshot>(db, taken.snapshot, id_file);
   if (id_file.empty() || std::ofstream(id_file) << taken.snapshot->ToText() << '\n' << std::flush) {

@@ -17,7 +17,8 @@ class ExportSnapshot {
  public:
   // `id_file` is where the ID is kept for --resume; empty: nowhere. `db` must outlive the result.
   static Result<std::unique_ptr<ExportSnapshot>> Take(const Client& db, const std::string& prefix,
-                                                      const std::string& id_file);
+                                                      const std::string& id_file,
+                                                      std::chrono::milliseconds timeout);
   // kSnapshotExpired: the file names no snapshot.
   static Result<std::unique_ptr<ExportSnapshot>> Resume(const Client& db,
                                                         const std::string& id_file);

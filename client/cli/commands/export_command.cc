@@ -332,7 +332,7 @@ Result<std::unique_ptr<ExportSnapshot>> OpenSnapshot(Context& context, const Exp
   if (!args.snapshot) return std::unique_ptr<ExportSnapshot>();
   const std::string id_file = partial.empty() ? "" : partial + ".id";
   return resumes ? ExportSnapshot::Resume(context.db(), id_file)
-                 : ExportSnapshot::Take(context.db(), args.prefix, id_file);
+                 : ExportSnapshot::Take(context.db(), args.prefix, id_file, context.patience());
 }
 
 int Failed(Context& context, const Status& done, const std::string& what) {
