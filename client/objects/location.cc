@@ -2,12 +2,15 @@
 
 #include <algorithm>
 #include <boost/algorithm/string/predicate.hpp>
+#include <filesystem>
+#include <fstream>
 #include <locale>
 #include <optional>
 
 #include "client/objects/directory_store.h"
 #include "client/objects/s3/s3_store.h"
 #include "client/objects/s3/settings.h"
+#include "kv/auth/crypto.h"
 #include "kv/base/url.h"
 #include "kv/base/utf8.h"
 
@@ -149,6 +152,28 @@ Result<Location> Location::Parse(std::string_view url) {
 
 const std::string& Location::name() const { return parts_->name; }
 const std::string& Location::key_file() const { return parts_->key_file; }
+
+Result<std::string> Location::ReadKey() const {
+  const std::string& path = parts_->key_file;
+  if (path.empty()) return std::string();
+  const auto bad = [&path](const std::string& problem) {
+    return Error(Errc::kInvalidArgument, "key_file " + path + problem);
+  };
+  std::error_code error;
+  const std::uintmax_t bytes = std::filesystem::file_size(path, error);  // refuses a FIFO
+  if (error) return bad(" cannot be read: " + error.message());
+  if (bytes != crypto::kKeyBytes) {
+    // The file may be the only copy of a location's key, so the advice must not be to replace it.
+    return bad(" has " + std::to_string(bytes) +
+               " bytes, but must have 32, without a line end or an encoding. Only for a new "
+               "location, create a key with `head -c 32 /dev/urandom`");
+  }
+  std::string key(crypto::kKeyBytes, '\0');
+  if (!std::ifstream(path, std::ios::binary).read(key.data(), crypto::kKeyBytes)) {
+    return bad(" cannot be read; check its permissions");
+  }
+  return key;
+}
 
 Result<std::shared_ptr<ObjectStore>> Location::Open(Access access) const {
   if (parts_->s3) return OpenS3Store(*parts_->s3);

@@ -36,6 +36,9 @@ class Location {
   const std::string& name() const;      // the URL without its parameters, for messages and status
   const std::string& key_file() const;  // absolute; empty: the objects are not encrypted
 
+  // The content of the key file, or nothing without one. kInvalidArgument: it holds no key.
+  Result<std::string> ReadKey() const;
+
   // Reads the credentials file again. A directory that is missing is an empty store if its parent
   // exists, and otherwise kUnavailable, as is a missing bucket.
   Result<std::shared_ptr<ObjectStore>> Open(Access access) const;

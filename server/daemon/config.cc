@@ -2,16 +2,12 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <charconv>
-#include <cmath>
 #include <utility>
 
 #include "kv/base/c_locale.h"
-#include "kv/base/duration_text.h"
 #include "server/daemon/check_files.h"
 #include "server/daemon/config_file.h"
 #include "server/daemon/daemon_log.h"
-#include "server/daemon/memory_limit.h"
 #include "server/daemon/settings.h"
 #include "server/daemon/unknown_names.h"
 
@@ -58,8 +54,9 @@ ConfigOutcome Stop(int exit_code, std::string_view text) {
 ConfigOutcome Usage(const std::string& detail) { return Stop(2, "decreed: " + detail + "\n"); }
 
 std::string ShownDefault(const Setting& setting) {
-  if (*setting.fallback == '\0' || setting.kind == SettingKind::kSwitch) return {};
-  return std::string(" [") + setting.fallback + "]";
+  const std::string text = DefaultText(setting);
+  if (text.empty() || setting.field.kind == SettingKind::kSwitch) return {};
+  return " [" + text + "]";
 }
 
 // CLI11 2.1 indents the lines of a description but does not wrap them.
@@ -100,13 +97,13 @@ void AddFlags(CLI::App& app, Flags& flags, std::map<std::string, bool>& switches
   for (const Setting& setting : AllSettings()) {
     const std::string flag = std::string("--") + setting.name;
     const std::string help = WrapHelp(setting.help + ShownDefault(setting));
-    if (setting.kind == SettingKind::kSwitch) {
+    if (setting.field.kind == SettingKind::kSwitch) {
       app.add_flag(flag, switches[setting.name], help)->group(setting.group);
       continue;
     }
     auto* option = app.add_option(flag, flags.values[setting.name], help);
     option->type_name(setting.placeholder)->allow_extra_args(false)->group(setting.group);
-    if (setting.kind != SettingKind::kList) option->expected(1);
+    if (setting.field.kind != SettingKind::kList) option->expected(1);
     if (std::string_view(setting.placeholder).ends_with(",...")) option->delimiter(',');
   }
   app.add_option("--config", flags.config_file, "TOML file with setting names as keys.")
@@ -155,7 +152,7 @@ std::optional<ConfigOutcome> ParseFlags(std::vector<std::string> arguments, Flag
     const bool given = app.count(std::string("--") + setting.name) > 0;
     if (!given) {
       flags->values.erase(setting.name);
-    } else if (setting.kind == SettingKind::kSwitch) {
+    } else if (setting.field.kind == SettingKind::kSwitch) {
       flags->values[setting.name] = {switches[setting.name] ? "true" : "false"};
     }
   }
@@ -178,7 +175,7 @@ Settings Merge(const RawValues& flags, const RawValues& environment, const RawVa
       continue;
     }
     value.source = kDefault;
-    if (setting.kind != SettingKind::kList) value.values = {setting.fallback};
+    if (setting.field.kind != SettingKind::kList) value.values = {DefaultText(setting)};
   }
   return settings;
 }
@@ -189,65 +186,19 @@ const std::string& Text(const Settings& settings, const char* name) {
   return values.empty() ? kEmpty : values.front();
 }
 
-Error Wrong(const Settings& settings, const char* name, const std::string& wanted) {
+Error Wrong(const Settings& settings, const char* name, const std::string& text,
+            const ExpectedValue& expected) {
   return {Errc::kInvalidArgument, std::string(name) + " (" + settings.at(name).source + "): '" +
-                                      Text(settings, name) + "' is not " + wanted};
+                                      WithoutUrls(text) + "' is not " + expected};
 }
 
-Status SetNumber(const Settings& settings, const char* name, std::uint32_t* number) {
-  const std::string& text = Text(settings, name);
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), *number);
-  if (error != std::errc() || end != text.data() + text.size()) {
-    return Wrong(settings, name, "a number");
+Status SetNodeOptions(const Settings& settings, NodeOptions& options) {
+  for (const Setting& setting : NodeSettings()) {
+    for (const std::string& text : settings.at(setting.name).values) {
+      const ExpectedValue expected = setting.field.parse(text, options);
+      if (!expected.empty()) return Wrong(settings, setting.name, text, expected);
+    }
   }
-  return {};
-}
-
-Status SetShards(const Settings& settings, std::uint32_t* shards) {
-  *shards = net::kAutoShards;
-  return Text(settings, "shards") == "auto" ? Status() : SetNumber(settings, "shards", shards);
-}
-
-Status SetMillis(const Settings& settings, const char* name, Duration* duration) {
-  std::uint32_t number = 0;
-  const Status status = SetNumber(settings, name, &number);
-  if (status) *duration = milliseconds(number);
-  return status;
-}
-
-// The limits are those of net::CheckOptions.
-Status SetDuration(const Settings& settings, const char* name, milliseconds* duration) {
-  constexpr double kLargestMs = 1e18;  // fits the type
-  const std::optional<double> ms = ParseMilliseconds(Text(settings, name));
-  if (!ms) return Wrong(settings, name, "a duration such as 30s, 5m, 1h30m or 7d");
-  *duration = milliseconds(std::llround(std::min(*ms, kLargestMs)));
-  return {};
-}
-
-Status SetSwitch(const Settings& settings, const char* name, bool* flag) {
-  const std::string& text = Text(settings, name);
-  *flag = text == "true" || text == "1";
-  if (!*flag && text != "false" && text != "0") return Wrong(settings, name, "true or false");
-  return {};
-}
-
-Status SetOnOff(const Settings& settings, const char* name, bool* flag) {
-  const std::string& text = Text(settings, name);
-  *flag = text == "on";
-  if (!*flag && text != "off") return Wrong(settings, name, "on or off");
-  return {};
-}
-
-Status SetMemory(const Settings& settings, std::uint64_t* bytes) {
-  const std::string& text = Text(settings, "memory");
-  const std::optional<std::uint64_t> size =
-      text == "auto" ? DefaultMemoryBudget(ReadSystemMemory()) : ParseByteSize(text);
-  if (!size || *size < node::kMinMemoryBytes) {
-    return Wrong(settings, "memory",
-                 "auto or a size of at least " + std::to_string(node::kMinMemoryBytes >> 20) +
-                     "MiB, such as 512MiB or 4GiB");
-  }
-  *bytes = *size;
   return {};
 }
 
@@ -258,13 +209,13 @@ Status SetLog(const Settings& settings, DaemonConfig* config) {
                                                           {"error", LogLevel::kError}};
   const auto level = kLevels.find(AsciiLower(Text(settings, "log-level")));
   if (level == kLevels.end()) {
-    return Wrong(settings, "log-level", "debug, info, warn or error");
+    return Wrong(settings, "log-level", Text(settings, "log-level"), "debug, info, warn or error");
   }
   config->log_level = level->second;
   config->log_level_source = settings.at("log-level").source;
   const std::string format = AsciiLower(Text(settings, "log-format"));
   if (format != "logfmt" && format != "json")
-    return Wrong(settings, "log-format", "logfmt or json");
+    return Wrong(settings, "log-format", Text(settings, "log-format"), "logfmt or json");
   config->log_format = format == "json" ? LogFormat::kJson : LogFormat::kLogfmt;
   return {};
 }
@@ -291,50 +242,11 @@ void WarnAboutValues(const Settings& settings, std::vector<std::string>& warning
 Result<DaemonConfig> ToConfig(const Settings& settings) {
   DaemonConfig config;
   net::ServerOptions& server = config.server;
-  server.dirs = settings.at("data").values;
+  if (const Status parsed = SetNodeOptions(settings, server); !parsed) return parsed.error();
   if (server.dirs.empty()) return Error(Errc::kInvalidArgument, "--data DIR is required");
-  server.listen = Text(settings, "listen");
-  server.http = Text(settings, "http");
-  if (const std::string& own = Text(settings, "admin-http"); !own.empty()) server.admin_http = own;
-  server.advertise = Text(settings, "advertise");
-  server.advertise_http = Text(settings, "advertise-http");
-  server.allowed_hosts = settings.at("allowed-hosts").values;
-  server.cors_origins = settings.at("cors-origins").values;
-  server.join = settings.at("join").values;
-  server.name = Text(settings, "name");
-  server.zone = Text(settings, "zone");
-  server.auth_file = Text(settings, "auth-file");
-  server.tls = {Text(settings, "tls-cert"), Text(settings, "tls-key"), Text(settings, "tls-ca")};
-  server.backup.to = Text(settings, "backup-to");
+  if (const Status parsed = SetLog(settings, &config); !parsed) return parsed.error();
   server.settings = PrintSettings(settings);
   config.ports_file = Text(settings, "ports-file");
-  std::uint32_t workers = 0;
-  for (const Status& status :
-       {SetSwitch(settings, "insecure", &server.insecure),
-        SetSwitch(settings, "all-shards", &server.all_shards),
-        SetOnOff(settings, "leases", &server.consensus.leases),
-        SetMillis(settings, "heartbeat-ms", &server.consensus.heartbeat),
-        SetMillis(settings, "election-min-ms", &server.consensus.election_min),
-        SetMillis(settings, "election-max-ms", &server.consensus.election_max),
-        SetMillis(settings, "lease-ms", &server.consensus.lease),
-        SetNumber(settings, "lease-drift-ppm", &server.consensus.lease_drift_ppm),
-        SetMillis(settings, "sleep-after-ms", &server.consensus.sleep_after),
-        SetMillis(settings, "slow-request-ms", &server.slow_request),
-        SetNumber(settings, "workers", &workers),
-        SetShards(settings, &server.shards),
-        SetNumber(settings, "compare-every-s", &server.compare_every_s),
-        SetNumber(settings, "replicas", &server.replicas),
-        SetNumber(settings, "bootstrap-expect", &server.bootstrap_expect),
-        SetNumber(settings, "format-level", &server.format_level),
-        SetDuration(settings, "backup-every", &server.backup.every),
-        SetDuration(settings, "backup-keep-all", &server.backup.keep_all),
-        SetDuration(settings, "backup-keep", &server.backup.keep),
-        SetSwitch(settings, "restore-if-new", &server.backup.restore_if_new),
-        SetMemory(settings, &server.memory_bytes),
-        SetLog(settings, &config)}) {
-    if (!status) return status.error();
-  }
-  server.workers = workers;
   for (const char* name : {"shards", "replicas", "format-level"}) {
     const std::string& source = settings.at(name).source;
     if (source == kDefault) continue;

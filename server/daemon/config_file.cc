@@ -54,14 +54,6 @@ Status CheckKeyDepth(std::string_view content, const std::string& path) {
   return {};
 }
 
-const Setting* SettingNamed(std::string name) {
-  std::replace(name.begin(), name.end(), '_', '-');
-  for (const Setting& setting : AllSettings()) {
-    if (setting.name == name) return &setting;
-  }
-  return nullptr;
-}
-
 std::string PlaceOf(const std::string& path, const toml::node& node) {
   return path + ":" + std::to_string(node.source().begin.line);
 }
@@ -69,9 +61,10 @@ std::string PlaceOf(const std::string& path, const toml::node& node) {
 // data = "DIR"
 std::string QuotedExample(const Setting& setting) {
   const std::string_view placeholder = setting.placeholder;
+  const std::string fallback = DefaultText(setting);
   const std::string_view value = placeholder == "SIZE"     ? "512MiB"
                                  : placeholder == "N|auto" ? "auto"
-                                 : *setting.fallback != 0  ? setting.fallback
+                                 : !fallback.empty()       ? std::string_view(fallback)
                                                            : placeholder;
   return std::string(setting.name) + " = \"" + std::string(value) + '"';
 }
@@ -94,9 +87,10 @@ const Setting* UnquotedSetting(const std::string& content, std::size_t number) {
   const std::size_t equals = line.find('=');
   if (equals == std::string::npos || line.find_first_of("\"'") != std::string::npos) return nullptr;
   const std::vector<std::string> key = SplitList(line.substr(0, equals));  // trims it
-  const Setting* setting = key.size() == 1 ? SettingNamed(key.front()) : nullptr;
+  const Setting* setting = key.size() == 1 ? FindSetting(AllSettings(), key.front()) : nullptr;
   if (setting == nullptr || IsToml(line)) return nullptr;
-  const bool text = setting->kind == SettingKind::kText || setting->kind == SettingKind::kList;
+  const bool text =
+      setting->field.kind == SettingKind::kText || setting->field.kind == SettingKind::kList;
   const bool automatic = std::string_view(setting->placeholder) == "N|auto" &&
                          line.find("auto", equals) != std::string::npos;
   return text || automatic ? setting : nullptr;
@@ -105,10 +99,10 @@ const Setting* UnquotedSetting(const std::string& content, std::size_t number) {
 Result<std::string> ScalarText(const Setting& setting, const toml::node& node,
                                const std::string& path) {
   const bool size = std::string_view(setting.placeholder) == "SIZE";
-  if ((size || setting.kind == SettingKind::kNumber) && node.is_integer()) {
+  if ((size || setting.field.kind == SettingKind::kNumber) && node.is_integer()) {
     return std::to_string(node.as_integer()->get());
   }
-  if (setting.kind == SettingKind::kSwitch && node.is_boolean()) {
+  if (setting.field.kind == SettingKind::kSwitch && node.is_boolean()) {
     return std::string(node.as_boolean()->get() ? "true" : "false");
   }
   if (std::string_view(setting.placeholder) == "on|off" && node.is_boolean()) {
@@ -117,11 +111,12 @@ Result<std::string> ScalarText(const Setting& setting, const toml::node& node,
   if (std::string_view(setting.placeholder) == "N|auto" && node.value<std::string>() == "auto") {
     return std::string("auto");
   }
-  const bool wants_text = setting.kind == SettingKind::kText || setting.kind == SettingKind::kList;
+  const bool wants_text =
+      setting.field.kind == SettingKind::kText || setting.field.kind == SettingKind::kList;
   if (wants_text && node.is_string()) return node.as_string()->get();
   const std::string wanted = size ? "a size such as \"512MiB\", or a whole number of bytes"
-                             : setting.kind == SettingKind::kNumber ? "a number"
-                             : setting.kind == SettingKind::kSwitch
+                             : setting.field.kind == SettingKind::kNumber ? "a number"
+                             : setting.field.kind == SettingKind::kSwitch
                                  ? "true or false"
                                  : "a string in quotes, as in " + QuotedExample(setting);
   return ConfigError(PlaceOf(path, node), std::string("'") + setting.name + "' must be " + wanted);
@@ -130,10 +125,10 @@ Result<std::string> ScalarText(const Setting& setting, const toml::node& node,
 Result<std::vector<std::string>> SettingValues(const Setting& setting, const toml::node& node,
                                                const std::string& path) {
   std::vector<std::string> values;
-  if (setting.kind != SettingKind::kList || !node.is_array()) {
+  if (setting.field.kind != SettingKind::kList || !node.is_array()) {
     auto value = ScalarText(setting, node, path);
     if (!value) return value.error();
-    if (setting.kind == SettingKind::kList) return SplitList(*value);
+    if (setting.field.kind == SettingKind::kList) return SplitList(*value);
     values.push_back(std::move(*value));
     return values;
   }
@@ -150,7 +145,7 @@ Result<ConfigFile> ToConfigFile(const toml::table& table, const std::string& pat
   for (const auto& [key, node] : table) {
     const std::string where = PlaceOf(path, node);
     std::string name(key.str());
-    const Setting* setting = SettingNamed(name);
+    const Setting* setting = FindSetting(AllSettings(), name);
     if (setting == nullptr) {
       std::replace_if(
           name.begin(), name.end(), [](unsigned char c) { return c < 0x20 || c == 0x7f; }, '?');

@@ -16,13 +16,13 @@
 #include "kv/fs/file_limit.h"
 #include "server/daemon/config.h"
 #include "server/daemon/daemon_log.h"
-#include "server/daemon/memory_limit.h"
 #include "server/daemon/orphaned_locks.h"
 #include "server/daemon/recover.h"
 #include "server/daemon/service_notify.h"
 #include "server/embedded/backup_scheduler.h"
 #include "server/embedded/server.h"
 #include "server/net/address.h"
+#include "server/net/memory_limit.h"
 
 namespace decree {
 namespace {
@@ -106,7 +106,7 @@ std::string DashboardNote(const net::ServerOptions& options, const net::ServerPo
   const auto bound = net::ParseHostPort(address.value_or(""));
   if (!bound) return "";
   const bool any = bound->host == "0.0.0.0" || bound->host == "::";
-  return std::string("; dashboard: http") + (options.tls.cert.empty() ? "" : "s") + "://" +
+  return std::string("; dashboard: http") + (options.tls_cert.empty() ? "" : "s") + "://" +
          net::ToString({any ? "localhost" : bound->host,
                         options.admin_http ? ports.admin_http : ports.http}) +
          "/ui/";
@@ -239,7 +239,7 @@ bool Daemon::OnReady() {
     const Status begun = ReleaseOrphanedLocks(dir, *server_);
     if (!begun) Log(LogLevel::kError, "cannot release orphaned locks: " + begun.error().ToString());
   }
-  auto backups = BackupScheduler::Start(*server_, config_.server.backup, config_.server.dirs[0]);
+  auto backups = BackupScheduler::Start(*server_, config_.server);
   if (!backups) {
     Fail("cannot start backups", backups.error());
     return false;
@@ -268,7 +268,7 @@ bool Daemon::WritePortsFile() const {
 }
 
 void Daemon::ReadAgain() {
-  const bool has_keys = config_.server.tls.any() || !config_.server.auth_file.empty();
+  const bool has_keys = !config_.server.tls_cert.empty() || !config_.server.auth_file.empty();
   if (has_keys) {
     const Status read = server_->ReadKeysAgain();
     if (read) Log(LogLevel::kInfo, "reloaded certificates and tokens");

@@ -20,15 +20,19 @@ constexpr int kBackupsPerPruneRetry = 12;
 }  // namespace
 
 BackupSchedule::BackupSchedule(BackupHost& host, objects::Location location,
-                               BackupSettings settings)
-    : host_(host), location_(std::move(location)), settings_(std::move(settings)) {}
+                               const NodeOptions& options)
+    : host_(host),
+      location_(std::move(location)),
+      every_(options.backup_every),
+      keep_all_(options.backup_keep_all),
+      keep_(options.backup_keep) {}
 
 std::chrono::milliseconds BackupSchedule::Step() {
   const Clock::time_point started = Clock::now();
   std::optional<bulk::Repository> repository;
   std::chrono::milliseconds wait{0};
   // The alarm comes two intervals after a backup was due, and should have a cause by then.
-  const std::chrono::milliseconds slow_after = std::max(2 * settings_.every, kMinSlowBackup);
+  const std::chrono::milliseconds slow_after = std::max(2 * every_, kMinSlowBackup);
   const Status done = host_.ReportIfSlow(location_.name(), slow_after, [&]() -> Status {
     auto opened = bulk::Repository::Open(location_, objects::Access::kCreate);
     if (!opened) return opened.error();
@@ -49,8 +53,7 @@ std::chrono::milliseconds BackupSchedule::Step() {
   }
   host_.Log(LogLevel::kWarn,
             "the backup to " + location_.name() + " failed: " + done.error().ToString());
-  retry_after_ =
-      std::min({std::max(2 * retry_after_, kFirstBackupRetry), settings_.every, kMaxBackupRetry});
+  retry_after_ = std::min({std::max(2 * retry_after_, kFirstBackupRetry), every_, kMaxBackupRetry});
   return std::chrono::ceil<std::chrono::milliseconds>(Clock::now() - started) + retry_after_;
 }
 
@@ -86,7 +89,7 @@ Result<std::chrono::milliseconds> BackupSchedule::BackUpIfDue(const bulk::Reposi
     const std::chrono::milliseconds age =
         own == own_last_ ? std::chrono::ceil<std::chrono::milliseconds>(started - own_last_started_)
                          : bulk::Elapsed(time_ms, now_ms);
-    if (age.count() >= 0 && age < settings_.every) return settings_.every - age;
+    if (age.count() >= 0 && age < every_) return every_ - age;
   }
   const Result<bulk::LocationBackupReport> report = host_.BackUp(repository, false);
   if (!report) return report.error();
@@ -94,20 +97,20 @@ Result<std::chrono::milliseconds> BackupSchedule::BackUpIfDue(const bulk::Reposi
   own_last_started_ = started;
   // The prune raises the alarm if kept backups have lost packs.
   if (!report->base_status) prune_at_ = Clock::time_point::min();
-  return settings_.every;
+  return every_;
 }
 
 void BackupSchedule::PruneIfDue(const bulk::Repository& repository) {
   if (Clock::now() < prune_at_) return;
   const Result<bulk::PruneReport> report =
-      bulk::Prune(repository, {settings_.keep_all, settings_.keep, /*unattended=*/true});
+      bulk::Prune(repository, {keep_all_, keep_, /*unattended=*/true});
   if (Interrupted()) return;
   const Status done = report ? report->status() : report.error();
   host_.Update([&done](node::BackupState& state) {
     state.prune_error = done ? "" : done.error().ToString();
   });
   const std::chrono::milliseconds retry =
-      std::min(kBackupsPerPruneRetry * std::min(settings_.every, kMaxPruneRetry), kMaxPruneRetry);
+      std::min(kBackupsPerPruneRetry * std::min(every_, kMaxPruneRetry), kMaxPruneRetry);
   prune_at_ = Clock::now() + (done ? kPruneInterval : retry);
   if (!done) {
     host_.Log(LogLevel::kWarn,

@@ -7,14 +7,14 @@
 #include <vector>
 
 #include "client/bulk/location/repository.h"
+#include "decree/node_options.h"
 #include "server/embedded/backup_host.h"
-#include "server/embedded/backup_settings.h"
 
 namespace decree {
 
 class BackupSchedule {
  public:
-  BackupSchedule(BackupHost& host, objects::Location location, BackupSettings settings);
+  BackupSchedule(BackupHost& host, objects::Location location, const NodeOptions& options);
 
   // Makes a backup if one is due. Returns how long after its start to call it again. A leader that
   // is deposed meanwhile finishes its backup, so that frequent elections cannot prevent all.
@@ -32,7 +32,9 @@ class BackupSchedule {
 
   BackupHost& host_;
   const objects::Location location_;
-  const BackupSettings settings_;
+  const std::chrono::milliseconds every_;
+  const std::chrono::milliseconds keep_all_;
+  const std::chrono::milliseconds keep_;
   std::optional<bulk::BackupId> own_last_;  // made by the previous Step
   Clock::time_point own_last_started_;
   Clock::time_point prune_at_ = Clock::time_point::min();

@@ -39,13 +39,12 @@ bool NeedsOperator(const Error& error) {
 // It owns all that the thread uses, because a thread that hangs is left behind.
 class BackupScheduler::Loop {
  public:
-  Loop(net::Server& server, const objects::Location& location, const BackupSettings& settings,
-       const std::string& data_dir)
+  Loop(net::Server& server, const objects::Location& location, const NodeOptions& options)
       : host_(server),
         location_name_(location.name()),
-        data_dir_(data_dir),
-        restore_(host_, location, data_dir),
-        schedule_(host_, location, settings) {}
+        data_dir_(options.dirs.front()),
+        restore_(host_, location, options.dirs.front()),
+        schedule_(host_, location, options) {}
 
   void Run();
   bool Stop();  // false: Run has not returned
@@ -171,13 +170,12 @@ Status BackupScheduler::Loop::AwaitRestore(const NodeGate& node_gate,
 }
 
 Result<std::unique_ptr<BackupScheduler>> BackupScheduler::Start(net::Server& server,
-                                                                const BackupSettings& settings,
-                                                                const std::string& data_dir) {
-  if (settings.to.empty()) return std::unique_ptr<BackupScheduler>();
-  const Result<objects::Location> location = objects::Location::Parse(settings.to);
+                                                                const NodeOptions& options) {
+  if (options.backup_to.empty()) return std::unique_ptr<BackupScheduler>();
+  const Result<objects::Location> location = objects::Location::Parse(options.backup_to);
   if (!location) return location.error();
   return std::unique_ptr<BackupScheduler>(
-      new BackupScheduler(std::make_shared<Loop>(server, *location, settings, data_dir)));
+      new BackupScheduler(std::make_shared<Loop>(server, *location, options)));
 }
 
 BackupScheduler::BackupScheduler(std::shared_ptr<Loop> loop)

@@ -4,11 +4,9 @@
 
 #include <chrono>
 #include <memory>
-#include <string>
 #include <thread>
 
 #include "decree/result.h"
-#include "server/embedded/backup_settings.h"
 #include "server/embedded/local_backend.h"
 #include "server/embedded/server.h"
 
@@ -16,11 +14,10 @@ namespace decree {
 
 class BackupScheduler {
  public:
-  // `server` has become ready, and has accepted these settings. A restore needs scratch space in
-  // `data_dir`. Null if the settings name no location.
+  // `server` has become ready with these options. A restore needs scratch space in their first
+  // directory. Null if they name no location.
   static Result<std::unique_ptr<BackupScheduler>> Start(net::Server& server,
-                                                        const BackupSettings& settings,
-                                                        const std::string& data_dir);
+                                                        const NodeOptions& options);
 
   // Must run before the server stops. It waits at most a moment, whatever the store does.
   ~BackupScheduler();

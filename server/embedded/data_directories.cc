@@ -26,6 +26,23 @@ bool IsUnusedDisk(store::Disk& disk) {
   return identity && !*identity && disk.log().Replicas().empty();
 }
 
+// An empty directory is refused too, because it may be the mount point of a missing volume.
+Status CheckStoreExists(const std::vector<std::string>& dirs) {
+  const auto not_found = [](const std::string& problem) {
+    return Error(Errc::kNotFound, problem + ", and create_if_missing is false");
+  };
+  bool has_store = false;
+  for (const std::string& dir : dirs) {
+    std::error_code error;  // If the answer is unknown, opening the directory reports the cause.
+    if (!std::filesystem::exists(dir, error) && !error) {
+      return not_found("the data directory " + dir + " does not exist");
+    }
+    has_store |= std::filesystem::exists(dir + "/IDENTITY", error) || error;
+  }
+  if (has_store) return {};
+  return not_found("the data directory " + dirs.front() + " holds no store");
+}
+
 std::optional<std::string> FindReachableAddress(const ServerOptions& options) {
   for (const auto* address : {&options.listen, &options.http, &options.admin_http}) {
     if (!*address) continue;
@@ -120,6 +137,9 @@ Status OpenEachDirectory(const std::vector<std::string>& paths, const ServerOpti
 // Blank directories come last, so that a refused start writes nothing into a mount point.
 Result<DataDirectories> OpenDataDirectories(const ServerOptions& options,
                                             const node::MemoryBudget& memory) {
+  if (!options.create_if_missing && !options.init) {
+    if (const Status exists = CheckStoreExists(options.dirs); !exists) return exists.error();
+  }
   std::vector<std::string> blank;
   std::vector<std::string> others;
   std::ranges::partition_copy(options.dirs, std::back_inserter(blank), std::back_inserter(others),

@@ -18,53 +18,6 @@ namespace {
 
 namespace json = boost::json;
 
-net::ServerOptions ToServerOptions(NodeOptions options) {
-  net::ServerOptions server;
-  server.dirs = std::move(options.dirs);
-  server.listen = std::move(options.listen);
-  server.http = std::move(options.http);
-  server.admin_http = std::move(options.admin_http);
-  server.advertise = std::move(options.advertise);
-  server.advertise_http = std::move(options.advertise_http);
-  server.allowed_hosts = std::move(options.allowed_hosts);
-  server.cors_origins = std::move(options.cors_origins);
-  server.tls = {std::move(options.tls_cert), std::move(options.tls_key), std::move(options.tls_ca)};
-  server.auth_file = std::move(options.auth_file);
-  server.insecure = options.insecure;
-  server.consensus.leases = options.leases;
-  server.consensus.heartbeat = options.heartbeat;
-  server.consensus.election_min = options.election_min;
-  server.consensus.election_max = options.election_max;
-  server.consensus.lease = options.lease;
-  server.consensus.lease_drift_ppm = options.lease_drift_ppm;
-  server.consensus.sleep_after = options.sleep_after;
-  server.join = std::move(options.join);
-  server.join_timeout = options.join_timeout;
-  server.bootstrap_expect = options.bootstrap_expect;
-  static_assert(kAutoShards == net::kAutoShards);
-  server.shards = options.shards;
-  server.replicas = options.replicas;
-  if (options.format_level != 0) server.format_level = options.format_level;
-  server.name = std::move(options.name);
-  server.zone = std::move(options.zone);
-  server.all_shards = options.all_shards;
-  server.workers = options.workers;
-  server.memory_bytes = options.memory_bytes;
-  const NodeOptions defaults;
-  if (options.block_cache_bytes != defaults.block_cache_bytes) {
-    server.block_cache_bytes = options.block_cache_bytes;
-  }
-  if (options.write_buffer_bytes != defaults.write_buffer_bytes) {
-    server.write_buffer_bytes = options.write_buffer_bytes;
-  }
-  server.log = std::move(options.log);
-  server.slow_request = options.slow_request;
-  server.on_fatal = std::move(options.on_fatal);
-  server.backup = {std::move(options.backup_to), options.backup_every, options.backup_keep_all,
-                   options.backup_keep, options.restore_if_new};
-  return server;
-}
-
 // The program may change its working directory later.
 Status MakePathsAbsolute(NodeOptions& options) {
   std::vector<std::string*> paths{&options.tls_cert, &options.tls_key, &options.tls_ca,
@@ -78,23 +31,6 @@ Status MakePathsAbsolute(NodeOptions& options) {
     *path = std::move(absolute);
   }
   return {};
-}
-
-// An empty directory is refused too, because it may be the mount point of a missing volume.
-Status CheckStoreExists(const std::vector<std::string>& dirs) {
-  const auto not_found = [](const std::string& problem) {
-    return Error(Errc::kNotFound, problem + ", and create_if_missing is false");
-  };
-  bool has_store = false;
-  for (const std::string& dir : dirs) {
-    std::error_code error;  // If the answer is unknown, opening the directory reports the cause.
-    if (!std::filesystem::exists(dir, error) && !error) {
-      return not_found("the data directory " + dir + " does not exist");
-    }
-    has_store |= std::filesystem::exists(dir + "/IDENTITY", error) || error;
-  }
-  if (has_store) return {};
-  return not_found("the data directory " + dirs.front() + " holds no store");
 }
 
 Status Drop(const Result<AdminReply>& reply) {
@@ -134,12 +70,12 @@ struct Node::Impl {
   }
 
   // The program's own clients are not refused during a restore, so it must end before Open does.
-  Status StartBackups(const net::ServerOptions& options, std::chrono::milliseconds timeout) {
+  Status StartBackups(const NodeOptions& options) {
     first_dir = options.dirs.front();
-    auto started = BackupScheduler::Start(*server, options.backup, first_dir);
+    auto started = BackupScheduler::Start(*server, options);
     if (!started) return started.error();
     backups = *std::move(started);
-    return backups ? backups->AwaitRestore(*gate, timeout) : Status();
+    return backups ? backups->AwaitRestore(*gate, options.join_timeout) : Status();
   }
 };
 
@@ -154,15 +90,8 @@ Result<std::unique_ptr<Node>> Node::Open(NodeOptions options) {
   if (options.dirs.empty()) {
     return Error(Errc::kInvalidArgument, "a node needs at least one directory (dirs)");
   }
-  if (!options.join.empty() && !options.listen) {
-    return Error(Errc::kInvalidArgument,
-                 "join requires listen, so that other nodes can reach this node");
-  }
   if (const Status possible = OpenStore::CheckProcess(); !possible) return possible.error();
   if (const Status resolved = MakePathsAbsolute(options); !resolved) return resolved.error();
-  if (!options.create_if_missing) {
-    if (const Status exists = CheckStoreExists(options.dirs); !exists) return exists.error();
-  }
   ResumeForExitHandler();
   auto store = std::make_unique<OpenStore>();
   auto gate = std::make_shared<NodeGate>();
@@ -177,16 +106,12 @@ Result<std::unique_ptr<Node>> Node::Open(NodeOptions options) {
       if (!counted->left_running()) log(level, line);
     };
   }
-  const std::chrono::milliseconds join_timeout = options.join_timeout;
-  const net::ServerOptions settings = ToServerOptions(std::move(options));
-  auto server = net::Server::Open(settings);
+  auto server = net::Server::Open({options});
   if (!server) return server.error();
   OpenStore::OnDatabasesOpened();
   std::unique_ptr<Node> node(
       new Node(std::make_unique<Impl>(std::move(store), std::move(*server), std::move(gate))));
-  if (const Status started = node->impl_->StartBackups(settings, join_timeout); !started) {
-    return started.error();
-  }
+  if (const Status started = node->impl_->StartBackups(options); !started) return started.error();
   return node;
 }
 
@@ -195,7 +120,7 @@ Status Node::Init(NodeOptions options) {
   if (const Status resolved = MakePathsAbsolute(options); !resolved) return resolved;
   ResumeForExitHandler();
   const OpenStore counted;
-  const Result<ClusterId> created = net::Server::Init(ToServerOptions(std::move(options)));
+  const Result<ClusterId> created = net::Server::Init({std::move(options)});
   if (!created) return created.error();
   OpenStore::OnDatabasesOpened();
   return {};

@@ -13,11 +13,11 @@
 #include "server/embedded/data_directories.h"
 #include "server/net/acceptor.h"
 #include "server/net/auth/guard.h"
-#include "server/net/backup_config.h"
 #include "server/net/cpu_limit.h"
 #include "server/net/http/handlers/http_snapshot.h"
 #include "server/net/http/handlers/metrics_page.h"
 #include "server/net/http/http_listener.h"
+#include "server/net/node_config.h"
 #include "server/net/recent_log.h"
 #include "server/net/request_memory.h"
 #include "server/net/rpc/native_listener.h"
@@ -62,7 +62,7 @@ Error BadOption(std::string detail) { return {Errc::kInvalidArgument, std::move(
 
 // Encrypted, and whoever comes must say who he is.
 bool IsProtected(const ServerOptions& options) {
-  return !options.tls.cert.empty() && !(options.tls.ca.empty() && options.auth_file.empty());
+  return !options.tls_cert.empty() && !(options.tls_ca.empty() && options.auth_file.empty());
 }
 
 Status CheckListenAddress(const std::optional<std::string>& address, const char* what, bool open) {
@@ -77,7 +77,7 @@ Status CheckListenAddress(const std::optional<std::string>& address, const char*
 }
 
 Status CheckTls(const ServerOptions& options) {
-  const TlsFiles& tls = options.tls;
+  const TlsFiles tls = TlsFilesOf(options);
   if (tls.cert.empty() != tls.key.empty()) {
     return BadOption("tls-cert and tls-key must be set together");
   }
@@ -127,9 +127,9 @@ Status CheckAddresses(const ServerOptions& options) {
 }
 
 // A follower misses one heartbeat before it campaigns, and never before a lease is over.
-std::string InMillis(Duration duration) { return std::to_string(duration / 1ms) + " ms"; }
+std::string InMillis(milliseconds duration) { return std::to_string(duration / 1ms) + " ms"; }
 
-Status CheckTimes(const consensus::Options& times) {
+Status CheckTimes(const NodeOptions& times) {
   if (times.heartbeat < 1ms || 2 * times.heartbeat > times.election_min) {
     return BadOption("heartbeat: " + InMillis(times.heartbeat) +
                      " must be from 1 ms to half of the minimum election timeout (" +
@@ -176,7 +176,7 @@ Status CheckOptions(const ServerOptions& options) {
   if (const auto hosts = AllowedHosts::Parse(options.allowed_hosts); !hosts) return hosts.error();
   if (const auto cors = CorsOrigins::Parse(options.cors_origins); !cors) return cors.error();
   if (const Status tls = CheckTls(options); !tls) return tls;
-  if (const Status times = CheckTimes(options.consensus); !times) return times;
+  if (const Status times = CheckTimes(options); !times) return times;
   if (options.workers > kMostWorkers) {
     return BadOption("workers: " + std::to_string(options.workers) + " exceeds the limit of " +
                      std::to_string(kMostWorkers));
@@ -187,14 +187,14 @@ Status CheckOptions(const ServerOptions& options) {
                      " MiB");
   }
   const bool splits = options.shards == kAutoShards;
-  if (splits && options.format_level < kFormatLevel3) {
+  if (splits && FormatLevelOf(options) < kFormatLevel3) {
     return BadOption("shards: auto needs format level 3");
   }
   if (!splits && (!std::has_single_bit(options.shards) || options.shards > kMaxShards)) {
     return BadOption("shards: " + std::to_string(options.shards) +
                      " is not a power of two from 1 to 4096");
   }
-  if (options.format_level < kFirstFormatLevel || options.format_level > kNewestFormatLevel) {
+  if (options.format_level > kNewestFormatLevel) {
     return BadOption("format-level: " + std::to_string(options.format_level) +
                      " is outside the range 1 to " + std::to_string(kNewestFormatLevel));
   }
@@ -202,8 +202,8 @@ Status CheckOptions(const ServerOptions& options) {
     return BadOption("replicas: " + std::to_string(options.replicas) +
                      " is outside the range 1 to 5");
   }
-  const auto backup = ToBackupConfig(options.backup, options.format_level);
-  return backup ? Status() : backup.error();
+  const auto config = ToNodeConfig(options);
+  return config ? Status() : config.error();
 }
 
 struct Server::Impl {
@@ -212,8 +212,7 @@ struct Server::Impl {
         recent(std::move(r)),
         guard(std::move(g)),
         runtime({options.workers, options.on_fatal}),
-        memory(node::SplitMemory({options.memory_bytes, runtime.size(), options.dirs.size(),
-                                  options.block_cache_bytes, options.write_buffer_bytes})),
+        memory(MemoryBudgetOf(options, runtime.size())),
         request_memory(memory.total_bytes == 0
                            ? nullptr
                            : std::make_shared<RequestMemory>(memory.request_bytes)),
@@ -350,10 +349,9 @@ void Server::Impl::CheckAdvertised() {
 }
 
 Status Server::Impl::MakeCore() {
-  node::NodeConfig config;
-  config.name = options.name;
-  config.zone = options.zone;
-  config.all_shards = options.all_shards;
+  Result<node::NodeConfig> made = ToNodeConfig(options);
+  if (!made) return made.error();
+  node::NodeConfig& config = *made;
   config.cpu_limit = [] {
     const std::optional<double> quota = ReadCpuQuota();
     return node::CpuLimit{quota.value_or(static_cast<double>(UsableCpus())), quota.has_value()};
@@ -361,22 +359,9 @@ Status Server::Impl::MakeCore() {
   config.advertise_rpc = advertise;
   config.advertise_http = advertise_http;
   config.advertise_admin_http = advertise_admin_http;
-  config.join = options.join;
-  config.join_timeout = options.join_timeout;
-  config.bootstrap_expect = options.bootstrap_expect;
-  config.format_level = options.format_level;
-  config.consensus = options.consensus;
-  config.shards = options.shards == kAutoShards ? 0 : options.shards;
-  config.replicas = options.replicas;
   config.lost_disk = lost_disk;
   config.memory = memory;
   config.kept_log_bytes = memory.retained_log_bytes;
-  config.log = options.log;
-  config.compare_every = std::chrono::seconds(options.compare_every_s);
-  config.slow_request = options.slow_request;
-  auto backup = ToBackupConfig(options.backup, options.format_level);
-  if (!backup) return backup.error();
-  config.backup = *std::move(backup);
   config.tell_of_itself = [this](const std::function<void(std::string)>& done) {
     TellOfItself(done);
   };
@@ -512,7 +497,7 @@ Result<std::unique_ptr<Server>> Server::Create(ServerOptions options) {
   if (!status) return status.error();
   const auto recent = std::make_shared<RecentLog>();
   options.log = RecentLog::Keeping(recent, std::move(options.log));
-  auto guard = Guard::Open(options.tls, options.auth_file, options.log);
+  auto guard = Guard::Open(TlsFilesOf(options), options.auth_file, options.log);
   if (!guard) return guard.error();
   (*guard)->allowed_hosts = *AllowedHosts::Parse(options.allowed_hosts);
   auto impl = std::make_unique<Impl>(std::move(options), recent, std::move(*guard));

@@ -6,58 +6,21 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
-#include <vector>
 
+#include "decree/node_options.h"
 #include "decree/result.h"
-#include "kv/auth/tls_context.h"
 #include "kv/base/executor.h"
 #include "kv/base/log_sink.h"
-#include "server/embedded/backup_settings.h"
 #include "server/node/node_core.h"
 
 namespace decree::net {
 
-inline constexpr std::uint32_t kAutoShards = UINT32_MAX;  // for ServerOptions::shards
-
-struct ServerOptions {
-  std::vector<std::string> dirs;      // one directory a disk; created if absent
-  std::optional<std::string> listen;  // host:port for peers and native clients; unset: no such port
-  std::optional<std::string> http;    // host:port for REST; unset: none
-  // host:port for /v1/admin, /metrics and /ui, which `http` serves no more; unset: it does.
-  std::optional<std::string> admin_http;
-  std::string advertise;  // what others dial; empty: as `listen` is bound, or one of the machine
-  std::string advertise_http;
-  std::vector<std::string> allowed_hosts;  // see AllowedHosts; empty: any Host is accepted
-  std::vector<std::string> cors_origins;   // see CorsOrigins
-  std::vector<std::string> join;
-  Duration join_timeout{0};  // after which a node that nobody takes in gives up; zero: never
-  std::string name;
-  std::string zone;
-  bool all_shards = false;
-  std::uint32_t shards = 64;   // new cluster only
-  std::uint32_t replicas = 3;  // new cluster only
-  std::uint32_t bootstrap_expect = 0;
-  bool init = false;  // see Server::Init
-  FormatLevel format_level = kNewestFormatLevel;  // new cluster only
-  std::size_t workers = 0;       // 0: half of the cores
-  TlsFiles tls;                  // with a CA, whoever comes must show a certificate or a token
-  std::string auth_file;         // the tokens
-  bool insecure = false;         // allows addresses other than loopback without TLS
-  consensus::Options consensus;  // its times, leases, sleep; the same on every node
-  // See node::MemorySettings.
-  std::uint64_t memory_bytes = 0;
-  std::optional<std::uint64_t> block_cache_bytes;
-  std::optional<std::uint64_t> write_buffer_bytes;
-  LogSink log;
-  std::string settings;        // these, as text for people who look into a fault; may stay empty
-  std::uint32_t compare_every_s = 86'400;  // NodeConfig::compare_every
-  Duration slow_request = 1s;  // what takes longer is logged, with its steps; zero: nothing is
-  BackupSettings backup;  // the Server only reports on them; a BackupScheduler makes them
-  // Once, from some thread, when the node had to give up (a CHECK failed, the last disk is gone).
-  // Nothing is sent or persisted any more; Stop and the destructor may be called from elsewhere.
-  std::function<void(const std::string&)> on_fatal;
+// After on_fatal, nothing is sent or persisted any more, and another thread may call Stop and the
+// destructor. The Server only reports on backups; a BackupScheduler makes them.
+struct ServerOptions : NodeOptions {
+  bool init = false;     // see Server::Init
+  std::string settings;  // these, as text for people who look into a fault; may stay empty
   // Instead of on_fatal, when the reason is the last disk and no mistake of ours. Unset: on_fatal.
   std::function<void(const std::string&)> on_disks_lost;
   // Instead of on_fatal, when the node was removed from its cluster: it goes on until it is

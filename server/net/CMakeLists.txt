@@ -26,6 +26,8 @@ set_property(SOURCE ${openapi} APPEND PROPERTY COMPILE_OPTIONS -Wno-overlength-s
 
 decree_library(decree_net EDGE SOURCES ${net_sources} ${ui_table} ${openapi}
   DEPS decree_node_core decree_objects decree_rocks decree_trust Threads::Threads ZLIB::ZLIB)
+target_include_directories(decree_net PUBLIC
+  $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/server/include>)
 # Nothing that changes what Asio's functions do (as BOOST_ASIO_NO_DEPRECATED does): a program that
 # links this library may use Asio from its headers, and gets the functions compiled here.
 target_compile_definitions(decree_net PRIVATE

@@ -350,6 +350,10 @@ TEST_F(CApiTest, OpenExplainsBadSettingsAndADirectoryInUse) {
   ExpectInvalid(open("leases=maybe"), "true or false");
   ExpectInvalid(open("memory=much"), "such as 512MiB");
   ExpectInvalid(open("join_timeout=soon"), "duration");
+  ExpectInvalid(open("join="), "one item");
+  ExpectInvalid(open("dirs="), "a path");
+  ExpectInvalid(open("heartbeat-ms=200"), "half of the minimum election timeout");
+  ExpectInvalid(open("log-level=debug"), "unknown name");
   ExpectInvalid(decree_open("", nullptr, &other, Out()), "empty");
   EXPECT_EQ(decree_open(dir_.Sub("data").c_str(), nullptr, &other, Out()), DECREE_LOCKED);
 }
@@ -367,6 +371,32 @@ TEST_F(CApiTest, SettingsMayBeSpelledLikeTheFlagsOfTheDaemon) {
   EXPECT_EQ(options->join, (std::vector<std::string>{"a:1", "b:2"}));
   const char* const with_unit[] = {"memory_bytes=1GiB", nullptr};
   EXPECT_EQ(c_api::ParseSettings("/d", with_unit)->memory_bytes, std::uint64_t{1} << 30);
+}
+
+TEST_F(CApiTest, AStoreOpensWithTheTimingAndTheHttpSettingsOfTheDaemon) {
+  const char* const settings[] = {"heartbeat-ms=200",
+                                  "election_min_ms=2000",
+                                  "election-max-ms=4000",
+                                  "lease-ms=1500",
+                                  "lease-drift-ppm=20000",
+                                  "sleep-after-ms=0",
+                                  "compare-every-s=60",
+                                  "admin-http=127.0.0.1:0",
+                                  "allowed-hosts=a.b,c.d",
+                                  "cors-origins=https://a.b",
+                                  "shards=1",
+                                  nullptr};
+  const auto options = c_api::ParseSettings("/d", settings);
+  ASSERT_TRUE(options) << options.error();
+  EXPECT_EQ(options->heartbeat, std::chrono::milliseconds(200));
+  EXPECT_EQ(options->election_min, std::chrono::seconds(2));
+  EXPECT_EQ(options->compare_every, std::chrono::minutes(1));
+  EXPECT_EQ(options->allowed_hosts, (std::vector<std::string>{"a.b", "c.d"}));
+  decree_t* other = nullptr;
+  ASSERT_EQ(decree_open(dir_.Sub("other").c_str(), settings, &other, Out()), DECREE_OK)
+      << Message();
+  EXPECT_EQ(decree_put(other, "k", 1, "v", 1, nullptr, nullptr, Out()), DECREE_OK) << Message();
+  decree_close(other);
 }
 
 TEST_F(CApiTest, AClientReachesAListeningStore) {

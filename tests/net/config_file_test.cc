@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <filesystem>
 #include <fstream>
 
 #include "server/daemon/config.h"
@@ -30,7 +31,7 @@ TEST_F(ConfigFileTest, ReadsAnyEncodingAndLineEnding) {
         test::Utf16Bytes(u"\uFEFFdata = 'd'\r\nleases = false\r\n", text::Encoding::kUtf16Le)}) {
     const ConfigOutcome outcome = LoadFile(content);
     ASSERT_TRUE(outcome.run) << outcome.text;
-    EXPECT_FALSE(outcome.config.server.consensus.leases);
+    EXPECT_FALSE(outcome.config.server.leases);
     EXPECT_THAT(outcome.config.warnings, testing::IsEmpty());
   }
 }
@@ -55,20 +56,16 @@ TEST_F(ConfigFileTest, CheckConfigValidatesWithoutRunning) {
 }
 
 TEST_F(ConfigFileTest, ReadsTheSettingsOfBackups) {
-  const BackupSettings defaults = LoadFile("data = 'd'").config.server.backup;
-  EXPECT_EQ(defaults.every, BackupSettings().every);
-  EXPECT_EQ(defaults.keep_all, BackupSettings().keep_all);
-  EXPECT_EQ(defaults.keep, BackupSettings().keep);
   const ConfigOutcome outcome =
       LoadFile("data = 'd'\nbackup-to = 'file:///b'\nbackup_keep_all = '2d'\nrestore-if-new = true",
                {"--backup-every", "200ms", "--backup-keep", "1h"});
   ASSERT_TRUE(outcome.run) << outcome.text;
-  const BackupSettings& backup = outcome.config.server.backup;
-  EXPECT_EQ(backup.to, "file:///b");
-  EXPECT_EQ(backup.every, 200ms);
-  EXPECT_EQ(backup.keep_all, 48h);
-  EXPECT_EQ(backup.keep, 1h);
-  EXPECT_TRUE(backup.restore_if_new);
+  const NodeOptions& options = outcome.config.server;
+  EXPECT_EQ(options.backup_to, "file:///b");
+  EXPECT_EQ(options.backup_every, 200ms);
+  EXPECT_EQ(options.backup_keep_all, 48h);
+  EXPECT_EQ(options.backup_keep, 1h);
+  EXPECT_TRUE(options.restore_if_new);
 }
 
 TEST_F(ConfigFileTest, RefusesWrongSettingsOfBackups) {
@@ -85,6 +82,22 @@ TEST_F(ConfigFileTest, RefusesWrongSettingsOfBackups) {
     EXPECT_EQ(outcome.exit_code, 2) << line;
     EXPECT_THAT(outcome.text, testing::HasSubstr(reason));
   }
+}
+
+TEST_F(ConfigFileTest, CheckConfigLoadsTheKeyOfBackups) {
+  using testing::HasSubstr;
+  const std::string key_file = dir_.Sub("key");
+  const auto check = [&](const std::string& location) {
+    return LoadFile("data = 'd'", {"--check-config", "--backup-to",
+                                   "file://" + dir_.Sub(location) + "?key_file=" + key_file});
+  };
+  EXPECT_THAT(check("backups").text, HasSubstr("warning: cannot read the key_file"));
+  std::ofstream(key_file) << std::string(32, 'k') << '\n';
+  EXPECT_EQ(check("backups").exit_code, 2);
+  EXPECT_THAT(check("backups").text, HasSubstr(key_file + " has 33 bytes"));
+  std::ofstream(key_file) << std::string(32, 'k');
+  EXPECT_EQ(check("backups").text, "the configuration is valid\n");
+  EXPECT_FALSE(std::filesystem::exists(dir_.Sub("backups")));
 }
 
 TEST_F(ConfigFileTest, NeverShowsASecretInABackupLocation) {

@@ -59,9 +59,9 @@ TEST_F(ConfigTest, DataAloneIsEnough) {
   EXPECT_EQ(server.replicas, 3u);
   EXPECT_TRUE(server.join.empty());
   EXPECT_FALSE(server.insecure);
-  EXPECT_TRUE(server.consensus.leases);
-  EXPECT_EQ(server.consensus.sleep_after, 10s);
-  EXPECT_EQ(server.consensus.election_min, 250ms);
+  EXPECT_TRUE(server.leases);
+  EXPECT_EQ(server.sleep_after, 10s);
+  EXPECT_EQ(server.election_min, 250ms);
   EXPECT_TRUE(outcome.config.for_new_cluster.empty());
 }
 
@@ -132,7 +132,7 @@ TEST_F(ConfigTest, TimesOfTheConsensusAreSetTogetherAndMustFit) {
             "--election-max-ms", "4000", "--lease-ms", "1500", "--leases", "off",
             "--sleep-after-ms", "0", "--lease-drift-ppm", "20000"});
   ASSERT_TRUE(outcome.run) << outcome.text;
-  const consensus::Options& times = outcome.config.server.consensus;
+  const NodeOptions& times = outcome.config.server;
   EXPECT_EQ(times.heartbeat, 200ms);
   EXPECT_EQ(times.election_min, 2s);
   EXPECT_EQ(times.election_max, 4s);

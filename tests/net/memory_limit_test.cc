@@ -1,4 +1,4 @@
-#include "server/daemon/memory_limit.h"
+#include "server/net/memory_limit.h"
 
 #include <gtest/gtest.h>
 

@@ -2,7 +2,7 @@
 
 # A layer is a name and the paths that belong to it (glob patterns, the first match wins).
 LAYERS = [
-    ("public", ["kv/include/decree/*"]),
+    ("public", ["kv/include/decree/*", "server/include/decree/node_options.h"]),
     ("base", ["kv/base/*", "kv/text/*"]),
     ("api", ["kv/api/*", "kv/routing/*"]),
     ("json", ["kv/json/*"]),
@@ -15,8 +15,7 @@ LAYERS = [
     ("rebalance_main", ["rebalance/*_main.cc", "rebalance/tools/plan_script.*"]),
     ("rebalance", ["rebalance/*"]),
     ("node", ["server/node/*"]),
-    ("net", ["server/net/*", "server/embedded/server.*", "server/embedded/data_directories.*",
-             "server/embedded/backup_settings.h"]),
+    ("net", ["server/net/*", "server/embedded/server.*", "server/embedded/data_directories.*"]),
     ("node_public", ["server/include/decree/*"]),
     ("client_public", ["client/include/decree/*"]),
     ("cli", ["client/cli/*", "bench/cluster/*", "bench/demo/*"]),

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <cstring>
-#include <filesystem>
-#include <fstream>
 #include <utility>
 
 #include "kv/auth/crypto.h"
@@ -15,30 +13,6 @@
 #include "kv/base/utf8.h"
 
 namespace decree::bulk {
-namespace {
-
-Result<ObjectCipher> ReadKeyFile(const std::string& path) {
-  if (path.empty()) return ObjectCipher();
-  const auto bad = [&path](const std::string& problem) {
-    return Error(Errc::kInvalidArgument, "key_file " + path + problem);
-  };
-  std::error_code error;
-  const std::uintmax_t bytes = std::filesystem::file_size(path, error);  // refuses a FIFO
-  if (error) return bad(" cannot be read: " + error.message());
-  if (bytes != crypto::kKeyBytes) {
-    // The file may be the only copy of a location's key, so the advice must not be to replace it.
-    return bad(" has " + std::to_string(bytes) +
-               " bytes, but must have 32, without a line end or an encoding. Only for a new "
-               "location, create a key with `head -c 32 /dev/urandom`");
-  }
-  std::string key(crypto::kKeyBytes, '\0');
-  if (!std::ifstream(path, std::ios::binary).read(key.data(), crypto::kKeyBytes)) {
-    return bad(" cannot be read; check its permissions");
-  }
-  return ObjectCipher(std::move(key));
-}
-
-}  // namespace
 
 Status CheckPacks(const BackupIndex& index, const PackListing& packs) {
   for (const IndexShard& shard : index.shards) {
@@ -64,11 +38,12 @@ UploadId RandomUploadId() {
 }
 
 Result<Repository> Repository::Open(const objects::Location& location, objects::Access access) {
-  Result<ObjectCipher> cipher = ReadKeyFile(location.key_file());
-  if (!cipher) return cipher.error();
+  Result<std::string> key = location.ReadKey();
+  if (!key) return key.error();
+  ObjectCipher cipher = key->empty() ? ObjectCipher() : ObjectCipher(*std::move(key));
   auto store = location.Open(access);
   if (!store) return store.error();
-  return Repository(*std::move(store), {.name = location.name(), .cipher = *std::move(cipher)});
+  return Repository(*std::move(store), {.name = location.name(), .cipher = std::move(cipher)});
 }
 
 Repository::Repository(std::shared_ptr<objects::ObjectStore> store, RepositoryOptions options)
