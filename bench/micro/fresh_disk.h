@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "bench/micro/fresh_folder.h"
-#include "kv/engine/rocksdb/file_disk.h"
+#include "kv/engine/rocksdb/disk/file_disk.h"
 
 namespace decree::store {
 

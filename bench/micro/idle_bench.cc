@@ -7,7 +7,7 @@
 #include <string>
 
 #include "bench/micro/fresh_folder.h"
-#include "kv/engine/rocksdb/lazy_database.h"
+#include "kv/engine/rocksdb/database/lazy_database.h"
 #include "kv/state/state_machine.h"
 
 namespace decree {

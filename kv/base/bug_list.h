@@ -130,17 +130,17 @@
       "a damaged record reads as the end of the log (P9)")                                        \
   BUG(LOST_ROWS_ACCEPTED, "log", "server/node/group/stored_replica.cc",                           \
       "a replica whose rows were lost starts all the same (P9)")                                  \
-  BUG(SEQUENCE_STAYS_ZERO, "log", "kv/engine/rocksdb/rocks_database.cc",                          \
+  BUG(SEQUENCE_STAYS_ZERO, "log", "kv/engine/rocksdb/database/rocks_database.cc",                 \
       "the first rows of a database are ingested at sequence number 0")                           \
-  BUG(OPENED_ROWS_NOT_COMPARED, "test", "kv/engine/rocksdb/rocks_opening.cc",                     \
+  BUG(OPENED_ROWS_NOT_COMPARED, "test", "kv/engine/rocksdb/integrity/rocks_opening.cc",           \
       "rows open as the earlier state that a damaged manifest shows (P9)")                        \
   BUG(LOST_LOG_END_ACCEPTED, "test", "kv/wal/log_recovery.cc",                                    \
       "a log opens although it has lost its synced end (P9)")                                     \
-  BUG(LOST_FACTS_ACCEPTED, "test", "kv/engine/rocksdb/file_disk_facts.cc",                        \
+  BUG(LOST_FACTS_ACCEPTED, "test", "kv/engine/rocksdb/disk/file_disk_facts.cc",                   \
       "the metadata of a disk opens as an earlier state (P9)")                                    \
   BUG(LOG_READ_BEFORE_FLUSH, "test", "server/node/worker/replica_table.cc",                       \
       "a replica reopens without the records that its former life has queued (P7)")               \
-  BUG(IDLE_DATABASE_NOT_FLUSHED, "log", "kv/engine/rocksdb/lazy_database.cc",                     \
+  BUG(IDLE_DATABASE_NOT_FLUSHED, "log", "kv/engine/rocksdb/database/lazy_database.cc",            \
       "an idle database is closed without a flush (S6)")                                          \
   BUG(SESSION_CHECK_AT_PROPOSE, "session", "kv/state/kv_apply.cc",                                \
       "apply runs a command again that its session has run")                                      \
@@ -221,9 +221,9 @@
   BUG(SESSIONS_LEFT_OUT, "snapshot", "server/node/transfer/transfer_receiver.cc",                 \
       "the session table is left out of a snapshot")                                              \
   BUG(IMPORT_KEEPS_OLD_ROWS, "snapshot",                                                          \
-      "tests/support/mem_disk.cc kv/engine/rocksdb/file_disk_rows.cc",                            \
+      "tests/support/mem_disk.cc kv/engine/rocksdb/disk/file_disk_rows.cc",                       \
       "an import leaves the rows standing that were there before")                                \
-  BUG(STAGING_KEPT, "snapshot", "kv/engine/rocksdb/file_disk_rows.cc",                            \
+  BUG(STAGING_KEPT, "snapshot", "kv/engine/rocksdb/disk/file_disk_rows.cc",                       \
       "a start leaves what was staged before it in the places of later imports")                  \
   BUG(APPLIED_NOT_IN_BATCH, "snapshot", "kv/state/kv_apply.cc",                                   \
       "the applied slot is not in the batch of the rows it stands for")                           \
@@ -235,11 +235,11 @@
       "a zone keeps most votes of a shard that has a learner in another zone")                    \
   BUG(DIGESTS_NOT_COMPARED, "move", "rebalance/move/move.cc",                                     \
       "a move goes to its switch without comparing digests (step 5)")                             \
-  BUG(FILE_CHECKSUMS_NOT_COMPARED, "move", "kv/engine/rocksdb/rocks_snapshot.cc",                 \
+  BUG(FILE_CHECKSUMS_NOT_COMPARED, "move", "kv/engine/rocksdb/read/rocks_snapshot.cc",            \
       "a table that was damaged on the sender's disk is installed")                               \
   BUG(CHUNK_CHECKSUM_IGNORED, "move", "server/node/transfer/staging_job.cc",                      \
       "a chunk that was damaged in transit is written")                                           \
-  BUG(MISSING_FILE_IGNORED, "move", "kv/engine/rocksdb/rocks_snapshot.cc",                        \
+  BUG(MISSING_FILE_IGNORED, "move", "kv/engine/rocksdb/read/rocks_snapshot.cc",                   \
       "a snapshot that lacks a table is installed")                                               \
   BUG(HASH_OMITS_VALUES, "move", "kv/state/apply_hash.cc",                                        \
       "a slot that was applied with a wrong value leaves the apply hash right")                   \
@@ -352,7 +352,7 @@
       "after a crash, votes from before a transfer pass for chosen values (P5)")                  \
   BUG(DAMAGED_REPLICA_TRIMS_LOG, "test", "server/node/group/log_truncator.cc",                    \
       "a damaged replica drops the log that its repair needs")                                    \
-  BUG(BACKUP_HIDES_DAMAGE, "test", "kv/engine/rocksdb/rocks_snapshot.cc",                         \
+  BUG(BACKUP_HIDES_DAMAGE, "test", "kv/engine/rocksdb/read/rocks_snapshot.cc",                    \
       "a node sends a damaged file to a backup and does not report it")                           \
   BUG(CUT_LINK_NOT_BYPASSED, "test", "server/node/context/host_env.h",                            \
       "a node keeps sending requests over a link that it knows to be cut")                        \

@@ -12,7 +12,7 @@
 #include "kv/base/file_checksum.h"
 #include "kv/base/interrupt.h"
 #include "kv/base/process_exit.h"
-#include "kv/engine/rocksdb/rocks_reader.h"
+#include "kv/engine/rocksdb/read/rocks_reader.h"
 #include "kv/engine/row_cut.h"
 #include "kv/engine/undo_reader.h"
 #include "kv/fs/posix_file.h"

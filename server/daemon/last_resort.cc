@@ -7,7 +7,7 @@
 #include <mutex>
 #include <utility>
 
-#include "kv/engine/rocksdb/file_disk.h"
+#include "kv/engine/rocksdb/disk/file_disk.h"
 #include "server/daemon/orphaned_locks.h"
 #include "server/node/control/recovery/last_resort_copy.h"
 

@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "kv/base/check.h"
-#include "kv/engine/rocksdb/file_disk.h"
-#include "kv/engine/rocksdb/offline_file_disk.h"
+#include "kv/engine/rocksdb/disk/file_disk.h"
+#include "kv/engine/rocksdb/disk/offline_file_disk.h"
 #include "kv/fs/file_limit.h"
 #include "server/net/acceptor.h"
 #include "server/net/address.h"

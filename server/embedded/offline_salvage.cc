@@ -4,7 +4,7 @@
 #include <memory>
 #include <utility>
 
-#include "kv/engine/rocksdb/offline_file_disk.h"
+#include "kv/engine/rocksdb/disk/offline_file_disk.h"
 
 namespace decree {
 namespace {

@@ -9,7 +9,7 @@
 #include <map>
 #include <set>
 
-#include "kv/engine/rocksdb/file_disk.h"
+#include "kv/engine/rocksdb/disk/file_disk.h"
 #include "kv/state/kv_rows.h"
 #include "kv/state/state_machine.h"
 #include "server/backup/backup_files.h"

@@ -11,7 +11,7 @@
 #include <string>
 #include <utility>
 
-#include "kv/engine/rocksdb/file_disk.h"
+#include "kv/engine/rocksdb/disk/file_disk.h"
 #include "kv/state/kv_rows.h"
 
 namespace decree::store {

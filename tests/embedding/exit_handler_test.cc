@@ -14,8 +14,8 @@
 #include "decree/node.h"
 #include "kv/api/payload.h"
 #include "kv/base/check.h"
-#include "kv/engine/rocksdb/rocks_engine.h"
-#include "kv/engine/rocksdb/rocks_reader.h"
+#include "kv/engine/rocksdb/database/rocks_engine.h"
+#include "kv/engine/rocksdb/read/rocks_reader.h"
 #include "tests/base/exit_fixture.h"
 #include "tests/store/temp_dir.h"
 

@@ -1,4 +1,4 @@
-#include "kv/engine/rocksdb/compaction_stagger.h"
+#include "kv/engine/rocksdb/compaction/compaction_stagger.h"
 
 #include <gtest/gtest.h>
 
@@ -9,7 +9,7 @@
 #include <thread>
 #include <vector>
 
-#include "kv/engine/rocksdb/rocks_database.h"
+#include "kv/engine/rocksdb/database/rocks_database.h"
 #include "tests/store/temp_dir.h"
 
 namespace decree::store {

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "kv/engine/rocksdb/file_disk.h"
+#include "kv/engine/rocksdb/disk/file_disk.h"
 #include "kv/engine/rocksdb/rocks_status.h"
 #include "tests/store/system_call_faults.h"
 #include "tests/store/temp_dir.h"

@@ -5,7 +5,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "kv/engine/rocksdb/file_disk.h"
+#include "kv/engine/rocksdb/disk/file_disk.h"
 #include "kv/fs/control_file.h"
 #include "kv/wal/log_format.h"
 #include "tests/store/temp_dir.h"

@@ -5,7 +5,7 @@
 #include <set>
 #include <thread>
 
-#include "kv/engine/rocksdb/file_disk.h"
+#include "kv/engine/rocksdb/disk/file_disk.h"
 #include "kv/fs/reserved_files.h"
 #include "tests/store/machine_fixture.h"
 #include "tests/store/system_call_faults.h"

@@ -2,7 +2,7 @@
 
 #include <cerrno>
 
-#include "kv/engine/rocksdb/file_disk.h"
+#include "kv/engine/rocksdb/disk/file_disk.h"
 #include "kv/fs/posix_file.h"
 #include "tests/store/system_call_faults.h"
 #include "tests/store/temp_dir.h"

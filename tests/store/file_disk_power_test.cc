@@ -9,7 +9,7 @@
 #include <set>
 
 #include "consensus/replica.h"
-#include "kv/engine/rocksdb/file_disk.h"
+#include "kv/engine/rocksdb/disk/file_disk.h"
 #include "tests/base/scale.h"
 #include "tests/store/machine_fixture.h"
 #include "tests/store/power_loss.h"

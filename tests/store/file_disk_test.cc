@@ -1,6 +1,6 @@
 // What only the disk in a directory has: its lock, its identity, its mark of failure, and what is
 // refused.
-#include "kv/engine/rocksdb/file_disk.h"
+#include "kv/engine/rocksdb/disk/file_disk.h"
 
 #include <errno.h>
 #include <gtest/gtest.h>

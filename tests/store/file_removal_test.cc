@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "kv/engine/rocksdb/rocks_scheduling.h"
+#include "kv/engine/rocksdb/files/rocks_scheduling.h"
 #include "kv/fs/io_scheduler.h"
 #include "kv/fs/posix_file.h"
 #include "tests/store/temp_dir.h"

@@ -1,5 +1,5 @@
 // An idle database closes for writing, and opens again, without losing a row or a reader.
-#include "kv/engine/rocksdb/lazy_database.h"
+#include "kv/engine/rocksdb/database/lazy_database.h"
 
 #include <gtest/gtest.h>
 
@@ -9,7 +9,7 @@
 #include <future>
 #include <thread>
 
-#include "kv/engine/rocksdb/lazy_engine.h"
+#include "kv/engine/rocksdb/database/lazy_engine.h"
 #include "tests/store/temp_dir.h"
 #include "tests/store/test_disk.h"
 

@@ -7,7 +7,7 @@
 #include <future>
 #include <set>
 
-#include "kv/engine/rocksdb/file_disk.h"
+#include "kv/engine/rocksdb/disk/file_disk.h"
 #include "tests/store/temp_dir.h"
 #include "tests/store/test_disk.h"
 

@@ -1,4 +1,4 @@
-#include "kv/engine/rocksdb/rocks_blobs.h"
+#include "kv/engine/rocksdb/compaction/rocks_blobs.h"
 
 #include <gtest/gtest.h>
 
@@ -6,9 +6,9 @@
 #include <fstream>
 #include <random>
 
-#include "kv/engine/rocksdb/file_disk.h"
-#include "kv/engine/rocksdb/rocks_engine.h"
-#include "kv/engine/rocksdb/rocks_reader.h"
+#include "kv/engine/rocksdb/database/rocks_engine.h"
+#include "kv/engine/rocksdb/disk/file_disk.h"
+#include "kv/engine/rocksdb/read/rocks_reader.h"
 #include "tests/store/temp_dir.h"
 #include "tests/store/test_disk.h"
 

@@ -8,7 +8,7 @@
 
 #include "kv/base/random.h"
 #include "kv/engine/pending_rows.h"
-#include "kv/engine/rocksdb/file_disk.h"
+#include "kv/engine/rocksdb/disk/file_disk.h"
 #include "kv/state/kv_rows.h"
 #include "tests/store/temp_dir.h"
 #include "tests/store/test_disk.h"

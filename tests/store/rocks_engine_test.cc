@@ -1,5 +1,5 @@
 // What only rows in RocksDB have: descriptors, and writes that must not wait.
-#include "kv/engine/rocksdb/rocks_engine.h"
+#include "kv/engine/rocksdb/database/rocks_engine.h"
 
 #include <gtest/gtest.h>
 #include <rocksdb/db.h>
@@ -9,7 +9,7 @@
 #include <filesystem>
 #include <future>
 
-#include "kv/engine/rocksdb/file_disk.h"
+#include "kv/engine/rocksdb/disk/file_disk.h"
 #include "kv/fs/file_limit.h"
 #include "tests/store/temp_dir.h"
 #include "tests/store/test_disk.h"

@@ -1,11 +1,11 @@
-#include "kv/engine/rocksdb/rocks_filter.h"
+#include "kv/engine/rocksdb/compaction/rocks_filter.h"
 
 #include <gtest/gtest.h>
 #include <rocksdb/db.h>
 
 #include <random>
 
-#include "kv/engine/rocksdb/rocks_engine.h"
+#include "kv/engine/rocksdb/database/rocks_engine.h"
 #include "kv/state/foreign_rows.h"
 #include "kv/state/kv_rows.h"
 #include "tests/store/temp_dir.h"

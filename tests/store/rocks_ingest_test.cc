@@ -12,8 +12,8 @@
 
 #include "kv/base/random.h"
 #include "kv/engine/pending_rows.h"
-#include "kv/engine/rocksdb/rocks_checksum.h"
-#include "kv/engine/rocksdb/rocks_engine.h"
+#include "kv/engine/rocksdb/database/rocks_engine.h"
+#include "kv/engine/rocksdb/integrity/rocks_checksum.h"
 #include "kv/engine/row_table.h"
 #include "tests/store/disk_lives.h"
 #include "tests/store/system_call_faults.h"

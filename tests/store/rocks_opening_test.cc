@@ -1,5 +1,5 @@
 // A damaged manifest is found by each opening and each copy, and costs no table.
-#include "kv/engine/rocksdb/rocks_opening.h"
+#include "kv/engine/rocksdb/integrity/rocks_opening.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -9,8 +9,8 @@
 #include <fstream>
 #include <thread>
 
-#include "kv/engine/rocksdb/lazy_engine.h"
-#include "kv/engine/rocksdb/rocks_directory.h"
+#include "kv/engine/rocksdb/database/lazy_engine.h"
+#include "kv/engine/rocksdb/files/rocks_directory.h"
 #include "kv/state/state_machine.h"
 #include "tests/store/temp_dir.h"
 #include "tests/store/test_disk.h"

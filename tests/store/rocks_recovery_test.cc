@@ -11,10 +11,10 @@
 #include <system_error>
 #include <thread>
 
-#include "kv/engine/rocksdb/rocks_engine.h"
-#include "kv/engine/rocksdb/rocks_files.h"
-#include "kv/engine/rocksdb/rocks_snapshot.h"
-#include "kv/engine/rocksdb/rocks_view.h"
+#include "kv/engine/rocksdb/database/rocks_engine.h"
+#include "kv/engine/rocksdb/files/rocks_files.h"
+#include "kv/engine/rocksdb/read/rocks_snapshot.h"
+#include "kv/engine/rocksdb/read/rocks_view.h"
 #include "tests/store/temp_dir.h"
 
 namespace decree::store {

@@ -1,4 +1,4 @@
-#include "kv/engine/rocksdb/rocks_reserve_files.h"
+#include "kv/engine/rocksdb/files/rocks_reserve_files.h"
 
 #include <gtest/gtest.h>
 
@@ -8,8 +8,8 @@
 #include <system_error>
 #include <thread>
 
-#include "kv/engine/rocksdb/rocks_blobs.h"
-#include "kv/engine/rocksdb/rocks_engine.h"
+#include "kv/engine/rocksdb/compaction/rocks_blobs.h"
+#include "kv/engine/rocksdb/database/rocks_engine.h"
 #include "tests/store/temp_dir.h"
 #include "tests/store/test_disk.h"
 

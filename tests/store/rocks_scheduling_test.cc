@@ -1,4 +1,4 @@
-#include "kv/engine/rocksdb/rocks_scheduling.h"
+#include "kv/engine/rocksdb/files/rocks_scheduling.h"
 
 #include <gtest/gtest.h>
 #include <rocksdb/db.h>
@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "kv/base/random.h"
-#include "kv/engine/rocksdb/file_disk_failure.h"
-#include "kv/engine/rocksdb/rocks_engine.h"
+#include "kv/engine/rocksdb/database/rocks_engine.h"
+#include "kv/engine/rocksdb/disk/file_disk_failure.h"
 #include "tests/store/system_call_faults.h"
 #include "tests/store/temp_dir.h"
 

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "kv/engine/pending_rows.h"
-#include "kv/engine/rocksdb/file_disk.h"
+#include "kv/engine/rocksdb/disk/file_disk.h"
 #include "kv/engine/rocksdb/rocks_shared.h"
 #include "tests/store/system_call_faults.h"
 #include "tests/store/temp_dir.h"

@@ -1,4 +1,4 @@
-#include "kv/engine/rocksdb/rocks_sizing.h"
+#include "kv/engine/rocksdb/compaction/rocks_sizing.h"
 
 #include <gtest/gtest.h>
 

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "kv/base/random.h"
-#include "kv/engine/rocksdb/rocks_engine.h"
-#include "kv/engine/rocksdb/rocks_snapshot.h"
+#include "kv/engine/rocksdb/database/rocks_engine.h"
+#include "kv/engine/rocksdb/read/rocks_snapshot.h"
 #include "tests/store/temp_dir.h"
 
 namespace decree::store {

@@ -6,7 +6,7 @@
 #include <filesystem>
 
 #include "kv/engine/empty_ranges.h"
-#include "kv/engine/rocksdb/rocks_engine.h"
+#include "kv/engine/rocksdb/database/rocks_engine.h"
 #include "kv/state/earliest_expiry.h"
 #include "kv/state/kv_reads.h"
 #include "tests/store/machine_fixture.h"

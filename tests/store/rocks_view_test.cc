@@ -1,5 +1,5 @@
 // Reads that must not block, and compactions, on a real RocksDB.
-#include "kv/engine/rocksdb/rocks_view.h"
+#include "kv/engine/rocksdb/read/rocks_view.h"
 
 #include <gtest/gtest.h>
 #include <rocksdb/db.h>
@@ -9,8 +9,8 @@
 #include <fstream>
 #include <latch>
 
-#include "kv/engine/rocksdb/file_disk.h"
-#include "kv/engine/rocksdb/rocks_engine.h"
+#include "kv/engine/rocksdb/database/rocks_engine.h"
+#include "kv/engine/rocksdb/disk/file_disk.h"
 #include "tests/store/faulty_files.h"
 #include "tests/store/temp_dir.h"
 #include "tests/store/test_disk.h"

@@ -6,7 +6,7 @@
 
 #include "kv/engine/empty_ranges.h"
 #include "kv/engine/pending_rows.h"
-#include "kv/engine/rocksdb/lazy_engine.h"
+#include "kv/engine/rocksdb/database/lazy_engine.h"
 #include "tests/store/temp_dir.h"
 #include "tests/store/test_disk.h"
 #include "tests/support/single_step.h"

@@ -6,7 +6,7 @@
 #include <sstream>
 #include <stdexcept>
 
-#include "kv/engine/rocksdb/file_disk.h"
+#include "kv/engine/rocksdb/disk/file_disk.h"
 #include "tests/sim/storage/rocks_disk.h"
 #include "tests/store/power_loss.h"
 #include "tests/store/temp_dir.h"

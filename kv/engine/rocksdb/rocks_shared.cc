@@ -16,15 +16,15 @@
 
 #include "kv/base/check.h"
 #include "kv/base/host_process.h"
-#include "kv/engine/rocksdb/nonblocking_files.h"
-#include "kv/engine/rocksdb/replica_files.h"
-#include "kv/engine/rocksdb/rocks_checksum.h"
-#include "kv/engine/rocksdb/rocks_contents.h"
-#include "kv/engine/rocksdb/rocks_files.h"
-#include "kv/engine/rocksdb/rocks_recovery.h"
-#include "kv/engine/rocksdb/rocks_reserve_files.h"
-#include "kv/engine/rocksdb/rocks_sizing.h"
-#include "kv/engine/rocksdb/rocks_verify.h"
+#include "kv/engine/rocksdb/compaction/rocks_contents.h"
+#include "kv/engine/rocksdb/compaction/rocks_sizing.h"
+#include "kv/engine/rocksdb/database/rocks_recovery.h"
+#include "kv/engine/rocksdb/files/nonblocking_files.h"
+#include "kv/engine/rocksdb/files/replica_files.h"
+#include "kv/engine/rocksdb/files/rocks_files.h"
+#include "kv/engine/rocksdb/files/rocks_reserve_files.h"
+#include "kv/engine/rocksdb/integrity/rocks_checksum.h"
+#include "kv/engine/rocksdb/integrity/rocks_verify.h"
 
 namespace decree::store {
 namespace {

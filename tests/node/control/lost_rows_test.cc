@@ -3,7 +3,7 @@
 
 #include <filesystem>
 
-#include "kv/engine/rocksdb/file_disk.h"
+#include "kv/engine/rocksdb/disk/file_disk.h"
 #include "server/node/group/log_replay.h"
 #include "tests/node/host_cluster.h"
 #include "tests/store/temp_dir.h"

@@ -6,7 +6,7 @@
 #include <memory>
 #include <string>
 
-#include "kv/engine/rocksdb/file_disk.h"
+#include "kv/engine/rocksdb/disk/file_disk.h"
 #include "tests/sim/storage/sim_fs.h"
 
 namespace decree::sim {

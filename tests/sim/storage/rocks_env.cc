@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "kv/base/check.h"
-#include "kv/engine/rocksdb/rocks_files.h"
+#include "kv/engine/rocksdb/files/rocks_files.h"
 #include "tests/sim/env/libc_ban.h"
 #include "tests/sim/storage/rocks_fs.h"
 
