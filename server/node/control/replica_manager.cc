@@ -208,7 +208,7 @@ void ReplicaManager::CloseDisk(store::Disk& disk, const Error& error) {
   const bool advises = !node_->has_peers && !catalogs_.Working().empty();
   node_->Log(LogLevel::kError, "disk " + disk.path() + " failed and is taken out of service: " +
                                    (advises ? WithRecoveryAdvice(error) : error).ToString());
-  node_->PostToWorkers([&disk](Worker& worker) { worker.CloseDisk(disk); });
+  node_->PostToWorkers([&disk, error](Worker& worker) { worker.CloseDisk(disk, error); });
 }
 
 void ReplicaManager::OnReplicaFailed(store::Disk& disk, ReplicaKey key, const Error& error) {

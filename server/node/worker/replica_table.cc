@@ -213,8 +213,8 @@ void ReplicaTable::DestroyUnread() {
   still_read_timer_.Set(env_.executor(), next, [this] { DestroyUnread(); });
 }
 
-void ReplicaTable::CloseDisk(const store::Disk& disk) {
-  closed_disks_.insert(&disk);
+void ReplicaTable::CloseDisk(const store::Disk& disk, const Error& error) {
+  closed_disks_.emplace(&disk, error);
   repairs_.CancelAll(&disk);
   for (const Closed& closed : still_read_) {
     if (closed.disk != &disk) continue;
@@ -249,7 +249,8 @@ std::shared_ptr<ReplicaHost> ReplicaTable::FindHost(ReplicaKey key) const {
   return {std::move(replica), host};
 }
 
-// The older replica is the voter.
+// The older replica is the voter. The empty target of a move must not stand in for a lost one,
+// because its refusals would not say what happened.
 const ReplicaTable::Entry* ReplicaTable::FindBest(ShardId shard) const {
   const Entry* best = nullptr;
   for (auto it = entries_.lower_bound({shard, ReplicaId{}});
@@ -257,7 +258,10 @@ const ReplicaTable::Entry* ReplicaTable::FindBest(ShardId shard) const {
     const ReplicaContext& context = it->second.replica->context();
     if (!context.closed() && (best == nullptr || context.is_leader())) best = &it->second;
   }
-  return best;
+  if (best == nullptr || best->replica->context().is_leader()) return best;
+  const ReplicaHost& host = best->replica->host();
+  if (host.replica().config().Find(host.key().replica) != nullptr) return best;
+  return closed_disks_.empty() && repairs_.DamageOf(shard) == nullptr ? best : nullptr;
 }
 
 std::shared_ptr<ShardReplica> ReplicaTable::FindShard(ShardId shard) const {
@@ -279,8 +283,16 @@ std::shared_ptr<PlacementShard> ReplicaTable::FindPlacement() const {
 
 std::string ReplicaTable::WhyAbsent(ShardId shard) const {
   const Error* const damage = repairs_.DamageOf(shard);
-  if (damage == nullptr) return "this node has no replica of the shard";
-  return "this node's replica of shard " + ToString(shard) + " is damaged: " + damage->detail();
+  if (damage != nullptr) {
+    return "this node's replica of shard " + ToString(shard) + " is damaged: " + damage->detail();
+  }
+  std::string why = "this node has no replica of the shard";
+  for (const store::Disk* disk : env_.resources().disks) {
+    const auto closed = closed_disks_.find(disk);
+    if (closed == closed_disks_.end()) continue;
+    why += "; its disk " + disk->path() + " is out of service: " + closed->second.detail();
+  }
+  return why;
 }
 
 bool ReplicaTable::IsClosedByDamage(ShardId shard) const {

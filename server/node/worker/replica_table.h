@@ -49,7 +49,7 @@ class ReplicaTable final : public HostTable, private HostOwner {
   void CloseHost(ReplicaKey key) override;
   void CloseAndFlush(store::Disk& disk, ReplicaKey key,
                      std::function<void(const Status&)> done) override;
-  void CloseDisk(const store::Disk& disk);  // for good
+  void CloseDisk(const store::Disk& disk, const Error& error);  // for good
   void CloseAll();
 
   // These see only open replicas, and return null if there is none.
@@ -123,7 +123,7 @@ class ReplicaTable final : public HostTable, private HostOwner {
   std::set<ReplicaKey> has_run_;  // in this process, so the log may have queued records of them
   std::vector<Closed> still_read_;
   Timer still_read_timer_;
-  std::set<const store::Disk*> closed_disks_;
+  std::map<const store::Disk*, Error> closed_disks_;
   std::map<const store::Disk*, ConcurrencyLimit> loads_;  // of replicas that are being opened
   Scope scope_;
   RepairService repairs_;

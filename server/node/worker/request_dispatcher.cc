@@ -334,9 +334,13 @@ void RequestDispatcher::HandleKeyCounts(ReplicaKey key, RpcReply&& reply) {
 
 void RequestDispatcher::HandleCompact(const CompactRequest& compact, const RpcReply& reply) {
   const auto host = replicas_.FindHost(compact.key);
-  if (!host) return reply(Reject(Errc::kStaleMap, replicas_.WhyAbsent(compact.key.shard)));
+  const Error* const damage = replicas_.repairs().DamageOf(compact.key);
+  if (!host && damage == nullptr) {
+    return reply(Reject(Errc::kStaleMap, replicas_.WhyAbsent(compact.key.shard)));
+  }
   RpcResponse response;
-  response.body = Encode(host->compaction().Poll(compact.id));
+  response.body = Encode(host ? host->compaction().Poll(compact.id)
+                              : CompactProgress{.error = damage->ToString()});
   reply(std::move(response));
 }
 

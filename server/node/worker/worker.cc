@@ -124,9 +124,9 @@ void Worker::CloseAll() {
   replicas_.CloseAll();
 }
 
-void Worker::CloseDisk(const store::Disk& disk) {
+void Worker::CloseDisk(const store::Disk& disk, const Error& error) {
   backups_.checkpoints().DropDisk(disk);
-  replicas_.CloseDisk(disk);
+  replicas_.CloseDisk(disk, error);
 }
 
 // ---- calls ----

@@ -30,7 +30,7 @@ class Worker final : public WorkerEnv {
   // ---- this worker ----
   ReplicaTable& replicas() { return replicas_; }
   void CloseAll();  // for good: nothing is opened or sent any more
-  void CloseDisk(const store::Disk& disk);
+  void CloseDisk(const store::Disk& disk, const Error& error);
   // As Call, but never through a relay: for probes of a link, and for the hops of a detour.
   void CallDirectly(NodeId to, Channel channel, RpcRequest request, RpcReply reply);
   SpaceGate& space_gate() { return admission_.space_gate(); }

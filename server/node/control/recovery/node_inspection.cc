@@ -124,7 +124,11 @@ class NodeInspection {
         const InspectedReplica& replica = node_.replicas.emplace_back(*std::move(inspected));
         if (!replica.facts || !replica.placement || !replica.placement->bootstrapped()) continue;
         const consensus::Config& config = replica.facts->config;
-        if (replica.placement->Members().size() > 1) node_.map = replica.placement->Map();
+        // Without the end of its log, it may still list a node that the saved map has removed.
+        if (replica.placement->Members().size() > 1 &&
+            replica.placement->Map().version >= node_.map.version) {
+          node_.map = replica.placement->Map();
+        }
         if (config.epoch < newest || !config.IsVoter(shell.key.replica)) continue;
         if (replica.may_lack_slots && replica.placement->Map().version < node_.map.version)
           continue;
