@@ -363,7 +363,7 @@
   BUG(OLD_NODE_JOINS, "placement",                                                                \
       "rebalance/placement/placement_format.cc server/node/control/placement/placement_service.cc",\
       "a node joins although it does not support the format level (F3)")                          \
-  BUG(FINALIZE_SKIPS_SILENT_NODES, "placement", "server/node/placement/format_upgrader.cc",       \
+  BUG(FINALIZE_SKIPS_SILENT_NODES, "placement", "server/node/upgrade/format_upgrader.cc",       \
       "the format level rises although a node did not respond (F3)")                              \
   BUG(HINTS_SENT_AT_LEVEL_1, "placement", "server/node/write/write_pipeline.cc",                  \
       "a leader sends hints before the format level allows them (F2)")                            \

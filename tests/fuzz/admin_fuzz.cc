@@ -6,7 +6,7 @@
 #include <stdexcept>
 
 #include "server/node/admin/admin_service.h"
-#include "server/node/placement/format_upgrader.h"
+#include "server/node/upgrade/format_upgrader.h"
 #include "server/node/placement/move_driver.h"
 #include "server/node/placement/placement_leader.h"
 #include "tests/fuzz/fuzz_target.h"

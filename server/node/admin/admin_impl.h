@@ -14,7 +14,7 @@
 #include "server/node/admin/admin_service.h"
 #include "server/node/admin/admin_target.h"
 #include "server/node/admin/cluster_compaction.h"
-#include "server/node/placement/format_upgrader.h"
+#include "server/node/upgrade/format_upgrader.h"
 #include "server/node/placement/shard_check.h"
 
 namespace decree::node {

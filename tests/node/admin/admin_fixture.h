@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "server/node/admin/admin_service.h"
-#include "server/node/placement/format_upgrader.h"
+#include "server/node/upgrade/format_upgrader.h"
 #include "server/node/placement/move_driver.h"
 #include "server/node/placement/placement_leader.h"
 #include "tests/node/placement/placement_world.h"

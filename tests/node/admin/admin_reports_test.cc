@@ -5,7 +5,7 @@
 #include <boost/json/value.hpp>
 
 #include "server/node/admin/admin_service.h"
-#include "server/node/placement/format_upgrader.h"
+#include "server/node/upgrade/format_upgrader.h"
 #include "server/node/placement/move_driver.h"
 #include "server/node/placement/placement_leader.h"
 #include "tests/node/placement/placement_world.h"

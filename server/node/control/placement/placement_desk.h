@@ -18,7 +18,7 @@
 #include "server/node/control/state/backup_monitor.h"
 #include "server/node/placement/background_check.h"
 #include "server/node/placement/ended_moves.h"
-#include "server/node/placement/format_upgrader.h"
+#include "server/node/upgrade/format_upgrader.h"
 #include "server/node/placement/move_driver.h"
 #include "server/node/placement/placement_leader.h"
 #include "server/node/placement/placement_port.h"

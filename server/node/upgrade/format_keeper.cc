@@ -1,4 +1,4 @@
-#include "server/node/control/state/format_keeper.h"
+#include "server/node/upgrade/format_keeper.h"
 
 #include <algorithm>
 #include <string>

@@ -1,4 +1,4 @@
-#include "server/node/placement/format_upgrader.h"
+#include "server/node/upgrade/format_upgrader.h"
 
 #include <algorithm>
 #include <string>
