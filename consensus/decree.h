@@ -17,7 +17,7 @@ enum class DecreeKind : std::uint8_t {
   kRemoveLearner = 3,  // the same
   kSeal = 4,           // move, next_voters, next_learners: ends epoch e, begins e+1
   kEpochStart = 5,     // no fields: any two EpochStarts are the same value (Seal, step 10)
-  // Format level 3. Ends an epoch like a Seal, with two successors: see split.h.
+  // Ends an epoch like a Seal, with two successors: see split.h.
   kSplit = 6,
   kMax = kSplit
 };

@@ -128,7 +128,7 @@ struct FollowerTime {
   std::int64_t ns = 0;
   DECREE_FIELDS(incarnation, ns)
 };
-// The messages of read leases (read_lease.h) need format level 5.
+// The messages of read leases (read_lease.h).
 struct ReadLeaseRequest {
   Ballot ballot;
   FollowerTime asked;

@@ -117,7 +117,10 @@ declare -A tests=(
   [USED_DISK_REMOVED]=${scenario/Split/Placement}ADisk*
   [MONITOR_HISTORY_FORGOTTEN]=${scenario/Split/Placement}AProbation*
   [ALL_SHARDS_IGNORED]=${scenario/Split/Placement}ANodeWithAllShards*
-  [OLD_CLIENTS_IGNORED]=${planner}SaysWhyItDoesNotSplit
+  [RAISE_KEEPS_OLD_PEERS]=${node}FormatLevelTest.OldDataIsRaised*
+  [PLACEMENT_NOT_RAISED]=${node}FormatUpgraderTest.*
+  [IDLE_SWEEP_NOT_ENDED]=${compaction}AnIdleShard*
+  [FINALIZE_DOES_NOT_WAIT]=${node}FormatLevelTest.AnUpgradeIsFinalized*
   [HOT_TAG_IGNORED]=${planner}SplitsForLoadUnlessOneTagHasIt)
 
 # Each test must pass without its bug and fail with it.

@@ -1,6 +1,7 @@
 file(GLOB_RECURSE node_sources CONFIGURE_DEPENDS node/*.cc)
 file(GLOB_RECURSE control_plane CONFIGURE_DEPENDS
-  node/admin/*.cc node/control/*.cc node/health/*.cc node/placement/*.cc node/repair/*.cc)
+  node/admin/*.cc node/control/*.cc node/health/*.cc node/placement/*.cc node/repair/*.cc
+  node/upgrade/*.cc)
 decree_library(decree_node_core SOURCES ${node_sources} COLD ${control_plane}
   DEPS decree_store decree_rebalance Boost::json)
 

@@ -12,8 +12,8 @@ namespace decree {
 
 // The versions of all other frames that this program speaks; when to raise which:
 // docs/internals/storage-formats.md, "An upgrade node by node".
-inline constexpr std::uint64_t kNewestProtocol = 7;
-inline constexpr std::uint64_t kOldestProtocol = 1;
+inline constexpr std::uint64_t kNewestProtocol = 8;
+inline constexpr std::uint64_t kOldestProtocol = 7;
 
 struct Hello {
   std::uint64_t newest = kNewestProtocol;

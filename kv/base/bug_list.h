@@ -245,8 +245,6 @@
       "a slot that was applied with a wrong value leaves the apply hash right")                   \
   BUG(SENDER_TRUSTED, "move", "rebalance/move/move.cc",                                           \
       "a target that equals its sender passes although most voters differ")                       \
-  BUG(HASH_BEGUN_AT_LEVEL_2, "placement", "server/node/write/write_pipeline.cc",                  \
-      "a leader begins the apply hash before the format level allows it (F2)")                    \
   BUG(SOURCE_DESTROYED_EARLY, "move", "rebalance/move/move.cc",                                   \
       "the old replica is destroyed before EpochStart is chosen (step 10)")                       \
   BUG(ROLLBACK_DESTROYS_FIRST, "move", "rebalance/move/move.cc",                                  \
@@ -336,8 +334,6 @@
       "an old client gets the map with all shards (X22)")                                         \
   BUG(OLD_CLIENT_NOT_REFUSED, "test", "server/net/rpc/old_client.cc",                             \
       "an old client gets no final error from a shard that has split (X23)")                      \
-  BUG(OLD_CLIENTS_IGNORED, "test", "rebalance/planner/split_planner.cc",                          \
-      "a shard splits although an old client was served (X24)")                                   \
   BUG(SICK_PEER_GETS_LEASES, "test", "server/node/group/lease_gate.cc",                           \
       "a leader grants read leases to a peer that is late or far")                                \
   BUG(REPAIR_TAKES_OLD_SNAPSHOT, "test", "server/node/repair/repair_controller.cc",               \
@@ -363,10 +359,16 @@
   BUG(OLD_NODE_JOINS, "placement",                                                                \
       "rebalance/placement/placement_format.cc server/node/control/placement/placement_service.cc",\
       "a node joins although it does not support the format level (F3)")                          \
+  BUG(RAISE_KEEPS_OLD_PEERS, "test", "server/node/upgrade/startup_raise.cc",                      \
+      "a node that raises its data still admits the previous release (U1)")                       \
+  BUG(PLACEMENT_NOT_RAISED, "test", "server/node/upgrade/format_upgrader.cc",                     \
+      "the placement group stays at a level that no node runs (U4)")                              \
+  BUG(IDLE_SWEEP_NOT_ENDED, "test", "server/node/write/write_pipeline.cc",                        \
+      "an idle shard keeps the counts of before its split (U5)")                                  \
+  BUG(FINALIZE_DOES_NOT_WAIT, "test", "server/node/upgrade/format_upgrader.cc",                   \
+      "an upgrade is finalized as soon as the last node has the release")                         \
   BUG(FINALIZE_SKIPS_SILENT_NODES, "placement", "server/node/upgrade/format_upgrader.cc",       \
       "the format level rises although a node did not respond (F3)")                              \
-  BUG(HINTS_SENT_AT_LEVEL_1, "placement", "server/node/write/write_pipeline.cc",                  \
-      "a leader sends hints before the format level allows them (F2)")                            \
   BUG(WIPED_FOUNDER_VOTES, "placement", "rebalance/placement/founding.cc",                        \
       "an emptied disk recreates the voters that the founding gave it (P9)")                      \
   BUG(PLACEMENT_FOUNDED_ALONE, "placement", "rebalance/placement/founding.cc",                    \

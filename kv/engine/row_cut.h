@@ -17,7 +17,7 @@
 
 namespace decree::store {
 
-// A sequence of UndoRecords, in key order. Format level 3.
+// A sequence of UndoRecords, in key order.
 inline constexpr std::string_view kUndoFile = "UNDO";
 struct UndoRecord {
   std::string key;

@@ -196,10 +196,8 @@ std::vector<ClusterMonitor::Proposal> ClusterMonitor::Tick(const PlacementState&
     propose(id, SetNodeState{id, NodeState::kDrained,
                              "nothing is left on it" + DrainTime(state, id, time_ms)});
   }
-  if (state.format_level() >= kFormatLevel6) {
-    MonitorHistory history = Save(state, now, time_ms);
-    if (IsOutdated(state.monitor_history(), history)) propose({}, std::move(history));
-  }
+  MonitorHistory history = Save(state, now, time_ms);
+  if (IsOutdated(state.monitor_history(), history)) propose({}, std::move(history));
   return proposals;
 }
 
@@ -402,7 +400,6 @@ ClusterView ClusterMonitor::View(const PlacementState& state, Instant now, WallM
     if (received == reports_.end()) continue;
     const NodeSplitReport& split = received->second.report.split;
     if (Alive(id, now)) view.workers += split.workers;
-    if (!split.old_client.empty()) view.old_client = split.old_client;
     if (received->second.report.profile.all_shards) view.all_shards.insert(id);
     for (const DiskReport& disk : received->second.report.disks) {
       view.disk_used_bytes[disk.incarnation] = disk.used_bytes;

@@ -54,7 +54,7 @@ class ClusterMonitor {
   ClusterView View(const PlacementState& state, Instant now, WallMs time_ms) const;
   const std::map<NodeId, ReceivedReport>& reports() const { return reports_; }
   const ReplicaReport* ReportOf(ShardId shard, const ReplicaPlace& place) const;  // may be null
-  // The size of the shard's largest replica on disk. None below format level 5.
+  // The size of the shard's largest replica on disk. None until one reports it.
   std::optional<std::uint64_t> DiskBytes(const PlacementState& state, ShardId shard) const;
   bool Alive(NodeId node, Instant now) const;   // it reported within suspect_after
   bool Silent(NodeId node, Instant now) const;  // for so long that it is called dead

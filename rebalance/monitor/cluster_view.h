@@ -28,10 +28,10 @@ struct ShardLoad {
   std::uint64_t answer_bytes = 0;  // of idempotency keys, which both halves of a split keep
   // These three stay constant while the reports only fluctuate (ShardEstimates).
   std::optional<double> steady_ops_per_s;
-  std::optional<std::uint64_t> disk_bytes;  // of its largest replica; none below format level 5
+  std::optional<std::uint64_t> disk_bytes;  // of its largest replica
   double compression = 1;                   // bytes on disk per byte, without garbage; at most 1
   bool compression_known = false;           // otherwise it is that of the other shards
-  double writes_per_s = 0;                  // that each replica applies; 0 below format level 5
+  double writes_per_s = 0;                  // that each replica applies
   double steady_writes_per_s = 0;
   double local_reads_per_s = 0;  // the part of ops_per_s that does not move with the leader
   std::optional<double> steady_led_per_s;  // the other part
@@ -91,7 +91,6 @@ struct ClusterView {
   std::map<std::pair<NodeId, NodeId>, Duration> round_trips;  // as the first one has measured it
   WallMs time_ms = 0;              // replicated time; 0: unknown, and no shard rests
   std::size_t workers = 0;         // of all nodes that are alive
-  std::string old_client;          // the address of a recent client that cannot follow a split
   std::set<ShardId> differing;     // their replicas are evidence, which a split would rewrite
   std::set<ShardId> shrinking;     // as in SplitAdvice
   std::size_t planned_shards = 0;  // likewise

@@ -23,13 +23,13 @@ struct SplitReport {
 };
 
 struct StorageReport {
-  std::optional<Depth> compacted_depth;  // as in KvMachine; none below format level 4
+  std::optional<Depth> compacted_depth;  // as in KvMachine
   std::uint64_t answer_bytes = 0;
   bool operator==(const StorageReport&) const = default;
   DECREE_FIELDS(compacted_depth, answer_bytes)
 };
 
-// What format level 5 adds about a replica.
+// The size, speed and state of a replica.
 struct ReplicaVitals {
   std::uint64_t file_bytes = 0;
   std::uint64_t unflushed_bytes = 0;  // not compressed yet
@@ -68,7 +68,7 @@ struct NodeVitals {
   DECREE_FIELDS(latencies_us, busy_percents, disks)
 };
 
-// kReport -> ReportAnswer; every report_every, to the placement leader.
+// Sent every report_every to the placement leader.
 struct ReplicaReport {
   ReplicaKey key;
   Incarnation disk;
@@ -80,11 +80,11 @@ struct ReplicaReport {
   std::uint64_t keys = 0;
   std::uint64_t bytes = 0;
   double ops_per_s = 0;
-  SplitReport split = {};               // travels in Level3Report
-  StorageReport storage = {};           // travels in Level4Report
+  SplitReport split = {};               // travels in WireReport
+  StorageReport storage = {};           // travels in StorageSection
   LimitPercents limits = {};            // stays on its node
   RememberedResponses remembered = {};  // likewise
-  std::optional<ReplicaVitals> vitals;  // travels in Level5Report
+  std::optional<ReplicaVitals> vitals;  // travels in VitalsSection
   bool stuck() const { return vitals && vitals->fetch_error != Errc::kOk; }
   bool operator==(const ReplicaReport&) const = default;
   DECREE_FIELDS(key, disk, leader, voter, behind, epoch, applied, keys, bytes, ops_per_s)
@@ -115,7 +115,7 @@ struct NodeLatencies {
 };
 struct NodeSplitReport {
   std::uint32_t workers = 0;
-  std::string old_client;  // X24: the address of one that was served within the last day
+  std::string old_client;  // unused, but part of protocol 7
   bool operator==(const NodeSplitReport&) const = default;
   DECREE_FIELDS(workers, old_client)
 };
@@ -136,7 +136,7 @@ struct DamagedReplica {
   DECREE_FIELDS(key, disk, stuck_on)
 };
 
-// What format level 6 adds. It lists only what is not well, so that it stays small.
+// It lists only what is not well, so that it stays small.
 struct HealthReport {
   std::vector<NodeId> unreachable;  // peers, by a direct call
   std::vector<NodeId> late;         // peers whose answers are often delayed
@@ -148,7 +148,7 @@ struct HealthReport {
   DECREE_FIELDS(unreachable, late, stalled_disks, damaged, disk_reads_per_s, stopping)
 };
 
-// What a node's options and its machine say about its place. From format level 6 on.
+// What a node's options and its machine say about its place.
 struct NodeProfile {
   bool all_shards = false;       // it wants a voter of every shard
   std::uint32_t millicores = 0;  // that it can use; 0: unknown
@@ -179,17 +179,17 @@ struct NodeReport {
   std::vector<DiskReport> disks;
   std::vector<ReplicaReport> replicas;
   std::uint64_t map_version = 0;           // what this node has
-  double move_share = 1;                   // only releases before 0.3.0 change or read it
+  double move_share = 1;                   // unused, but part of protocol 7
   std::string admin_http;                  // host:port of its administration, if that has its own
   TokensVersion tokens;                    // what this node has
   bool guarded = false;                    // its doors ask who comes
-  NodeLatencies latencies;                 // travel in Level3Report
+  NodeLatencies latencies;                 // travel in WireReport
   NodeSplitReport split = {};              // likewise
-  std::vector<LimitUsage> limits;          // for each of kShardLimits; travel in Level4Report
-  NodeVitals vitals = {};                  // travels in Level5Report
-  HealthReport health = {};                // travels in Level6Report
+  std::vector<LimitUsage> limits;          // for each of kShardLimits; travel in StorageSection
+  NodeVitals vitals = {};                  // travels in VitalsSection
+  HealthReport health = {};                // travels in HealthSection
   NodeProfile profile = {};                // likewise
-  std::vector<NodeWarning> warnings = {};  // NOLINT(*-redundant-member-init): in Level7Report
+  std::vector<NodeWarning> warnings = {};  // NOLINT(*-redundant-member-init): in WarningSection
   BackupReport backup = {};                // likewise
   DECREE_FIELDS(node, disks, replicas, map_version, move_share, admin_http, tokens, guarded)
 };

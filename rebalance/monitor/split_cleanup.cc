@@ -29,7 +29,7 @@ SplitCleanup FindSplitCleanup(const PlacementState& state, ShardId shard,
     }
   }
   // A new child that has not reported yet has at most what all of its ancestors left.
-  if (!any_live && cleanup.sweeping && state.format_level() >= kFormatLevel4) {
+  if (!any_live && cleanup.sweeping) {
     cleanup.uncompacted_splits = depth;
   }
   return cleanup;

@@ -11,7 +11,7 @@ namespace decree::rebalance {
 
 struct SplitCleanup {
   bool sweeping = false;         // no replica has reported exact counters
-  Depth uncompacted_splits = 0;  // as in ShardLoad, of the live members; 0 below format level 4
+  Depth uncompacted_splits = 0;  // as in ShardLoad, of the live members
 };
 
 SplitCleanup FindSplitCleanup(const PlacementState& state, ShardId shard,

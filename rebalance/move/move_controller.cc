@@ -192,7 +192,6 @@ MoveController::Output MoveController::Poll(const PlacementState& state, Conditi
       polled_, [&](const Participant& one) { return view_.others_gone.contains(one.key.replica); });
   phase_ = Phase::kPolling;
   unanswered_ = polled_.size();
-  asks_for_log_ = state.format_level() >= kFormatLevel4;
   for (const Participant& one : polled_) output_.calls.push_back(StatusCall(move, one));
   if (polled_.empty()) Decide(state, now);
   return TakeOutput();
@@ -205,14 +204,14 @@ Call MoveController::StatusCall(const MoveRecord& move, const Participant& parti
     status.pace = PaceOf(move, tracker_.catch_up().boosted());
   }
   // Every replica is told the limit, because any of them may lead next.
-  if (asks_for_log_) *status.write_limit = tracker_.catch_up().write_limit();
+  *status.write_limit = tracker_.catch_up().write_limit();
   return {place.node, MakeCall<Method::kReplicaStatus>(key.shard, kStatusTimeoutMs, status)};
 }
 
 MoveController::Output MoveController::OnResponse(const PlacementState& state, std::size_t call,
                                                   const RpcResponse& response, Instant now) {
   if (phase_ == Phase::kPolling) {
-    if (auto status = DecodeStatus(response, asks_for_log_)) {
+    if (auto status = DecodeStatus(response)) {
       OnStatus(Record(state), polled_.at(call), *std::move(status));
     }
     if (--unanswered_ == 0) Decide(state, now);

@@ -31,7 +31,7 @@ inline bool RestoresRedundancy(const MoveRecord& move) {
   return move.cause == MoveCause::kRepair || move.cause == MoveCause::kFill;
 }
 
-// How long a leadership transfer held writes. Release 0.1.0 reports none.
+// How long a leadership transfer held writes.
 Duration TransferPause(const RpcResponse& response);
 
 class MoveController {
@@ -101,7 +101,6 @@ class MoveController {
   std::optional<std::uint64_t> disk_bytes_;
   std::vector<Participant> polled_;
   std::size_t unanswered_ = 0;  // not 0 exactly in kPolling
-  bool asks_for_log_ = false;
 
   ActionKind last_action_ = ActionKind::kWait;  // of this stage, not counting waits
   bool repeats_ = false;                        // it was also the one before

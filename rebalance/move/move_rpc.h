@@ -48,7 +48,7 @@ struct StatusRequest {
   ReplicaKey key;
   // From whoever drives a move to the target: how fast it takes rows of a snapshot.
   std::optional<FetchPace> pace;
-  // From level 4: how many bytes per second the replica may propose during the next few seconds, or
+  // How many bytes per second the replica may propose during the next few seconds, or
   // 0 for any number. If it is present, the answer is a StatusWithLog.
   Trailing<std::optional<std::uint64_t>> write_limit;
   DECREE_FIELDS(key, pace, write_limit)
@@ -61,9 +61,8 @@ struct StatusWithLog {
 inline std::string EncodeStatus(const ReplicaStatus& status) {
   return status.log ? Encode(StatusWithLog{*status.log, status}) : Encode(status);
 }
-inline Result<ReplicaStatus> DecodeStatus(const RpcResponse& response, bool with_log) {
+inline Result<ReplicaStatus> DecodeStatus(const RpcResponse& response) {
   if (response.code != Errc::kOk) return response.code;
-  if (!with_log) return DecodeResponse<Method::kReplicaStatus>(response);
   Result<StatusWithLog> answer = Decode<StatusWithLog>(response.body);
   if (!answer) return answer.error();
   answer->status.log = answer->log;

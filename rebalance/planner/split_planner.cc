@@ -329,7 +329,7 @@ class SplitAdviser {
   // Starts the split if it is due.
   PendingSplit Consider(ShardId shard, SplitCause cause, WallMs since_ms) {
     auto refusal = WhyLeftAlone(view_, shard, cause);
-    if (const auto obstacle = FindSplitObstacle(view_, shard, false, /*during_sweep=*/true)) {
+    if (const auto obstacle = FindSplitObstacle(view_, shard, /*during_sweep=*/true)) {
       refusal = {obstacle->rule, obstacle->error.detail()};
     }
     if (refusal) return {shard, {}, refusal->first, "no split: " + refusal->second};
@@ -359,7 +359,7 @@ class SplitAdviser {
 
 }  // namespace
 
-std::optional<SplitObstacle> FindSplitObstacle(const ClusterView& view, ShardId shard, bool force,
+std::optional<SplitObstacle> FindSplitObstacle(const ClusterView& view, ShardId shard,
                                                bool during_sweep) {
   if (const Status possible = view.state->CheckSplit(shard); !possible) {
     const bool moves = possible.error() == Errc::kConflict;
@@ -380,16 +380,11 @@ std::optional<SplitObstacle> FindSplitObstacle(const ClusterView& view, ShardId 
     }
     if (auto full = FindFullDisk(view, place, load.space() + answer_copies)) return full;
   }
-  if (load.sweeping && (!during_sweep || view.state->format_level() < kFormatLevel4)) {
+  if (load.sweeping && !during_sweep) {
     return SplitObstacle{"sweeping",
                          {Errc::kConflict, name + " is still removing the keys of its last split"}};
   }
-  if (force || view.old_client.empty() || DECREE_BUG(OLD_CLIENTS_IGNORED)) return std::nullopt;
-  return SplitObstacle{
-      "old_clients",
-      {Errc::kImpossible, "a client library at " + view.old_client +
-                              " that cannot follow a split was served within the last day; upgrade "
-                              "it, or use --force to split regardless"}};
+  return std::nullopt;
 }
 
 void SplitPlanner::Observe(const ClusterView& view) {

@@ -16,9 +16,8 @@ struct SplitObstacle {
   Error error;       // kConflict if it passes by itself, else kImpossible
 };
 
-// What keeps the shard from splitting now. `force`: although old clients were seen (X24).
-// `during_sweep` counts from format level 4 on, where one compaction can serve several splits.
-std::optional<SplitObstacle> FindSplitObstacle(const ClusterView& view, ShardId shard, bool force,
+// What keeps the shard from splitting now. `during_sweep`: one compaction may serve several splits.
+std::optional<SplitObstacle> FindSplitObstacle(const ClusterView& view, ShardId shard,
                                                bool during_sweep = false);
 
 // A split that has a cause, but has not started.

@@ -111,7 +111,7 @@ Scheduler::Output Scheduler::Run(ClusterView view, Instant now) {
     if (!keeps_evidence && (splits.start.empty() || move.fills_new_disk))
       output.proposals.emplace_back(move.start);
   }
-  if (state.format_level() >= kFormatLevel4 && state.split_waits() != splits_.waits()) {
+  if (state.split_waits() != splits_.waits()) {
     output.proposals.emplace_back(SetSplitWaits{splits_.waits()});
   }
   proposing_ = output.proposals.size();

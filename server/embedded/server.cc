@@ -187,16 +187,13 @@ Status CheckOptions(const ServerOptions& options) {
                      " MiB");
   }
   const bool splits = options.shards == kAutoShards;
-  if (splits && FormatLevelOf(options) < kFormatLevel3) {
-    return BadOption("shards: auto needs format level 3");
-  }
   if (!splits && (!std::has_single_bit(options.shards) || options.shards > kMaxShards)) {
     return BadOption("shards: " + std::to_string(options.shards) +
                      " is not a power of two from 1 to 4096");
   }
   if (options.format_level > kNewestFormatLevel) {
     return BadOption("format-level: " + std::to_string(options.format_level) +
-                     " is outside the range 1 to " + std::to_string(kNewestFormatLevel));
+                     " is above the newest level, " + std::to_string(kNewestFormatLevel));
   }
   if (options.replicas < 1 || options.replicas > 5) {
     return BadOption("replicas: " + std::to_string(options.replicas) +
@@ -497,6 +494,11 @@ Result<std::unique_ptr<Server>> Server::Create(ServerOptions options) {
   if (!status) return status.error();
   const auto recent = std::make_shared<RecentLog>();
   options.log = RecentLog::Keeping(recent, std::move(options.log));
+  if (options.format_level != 0 && options.format_level < kOldestLevel) {
+    options.log(LogLevel::kWarn, "format-level " + std::to_string(options.format_level) +
+                                     " is no longer supported, and counts as " +
+                                     std::to_string(kOldestLevel) + "; remove the setting");
+  }
   auto guard = Guard::Open(TlsFilesOf(options), options.auth_file, options.log);
   if (!guard) return guard.error();
   (*guard)->allowed_hosts = *AllowedHosts::Parse(options.allowed_hosts);

@@ -18,7 +18,7 @@ struct LinkIdentity {
   Hello ToHello() const {
     return {.cluster = ClusterId{cluster.load()}, .node = NodeId{node.load()}};
   }
-  // Clients may always use the oldest protocol, but nodes must support the format level (F3).
+  // Clients may use the oldest protocol, but nodes must support the directories' level (U2).
   std::atomic<std::uint64_t> oldest_peer_protocol{kOldestProtocol};
   Hello ToPeerHello() const {
     Hello hello = ToHello();

@@ -1,5 +1,6 @@
 #include "server/net/node_config.h"
 
+#include <algorithm>
 #include <chrono>
 #include <string>
 #include <utility>
@@ -29,10 +30,6 @@ Result<node::BackupConfig> ToBackupConfig(const NodeOptions& options) {
   }
   const auto location = objects::Location::Parse(options.backup_to);
   if (!location) return Error(Errc::kInvalidArgument, "backup-to: " + location.error().detail());
-  if (const FormatLevel level = FormatLevelOf(options); level < kFormatLevel6) {
-    return Error(Errc::kInvalidArgument, "backup-to needs format level 6, but format-level is " +
-                                             std::to_string(level) + "; raise or omit it");
-  }
   return node::BackupConfig{location->name(), options.backup_every, options.restore_if_new};
 }
 
@@ -50,6 +47,7 @@ Result<node::NodeConfig> ToNodeConfig(const NodeOptions& options) {
   config.join_timeout = options.join_timeout;
   config.bootstrap_expect = options.bootstrap_expect;
   config.format_level = FormatLevelOf(options);
+  config.auto_finalize = options.auto_finalize;
   config.shards = options.shards == kAutoShards ? 0 : options.shards;
   config.replicas = options.replicas;
   config.consensus.leases = options.leases;
@@ -66,7 +64,8 @@ Result<node::NodeConfig> ToNodeConfig(const NodeOptions& options) {
 }
 
 FormatLevel FormatLevelOf(const NodeOptions& options) {
-  return options.format_level == 0 ? kNewestFormatLevel : options.format_level;
+  return options.format_level == 0 ? kNewestFormatLevel
+                                   : std::max(options.format_level, kOldestLevel);
 }
 
 TlsFiles TlsFilesOf(const NodeOptions& options) {

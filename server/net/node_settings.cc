@@ -258,7 +258,10 @@ constexpr Setting kNodeSettings[] = {
     {"bootstrap-expect", kField<&NodeOptions::bootstrap_expect, Number>, "N", "Cluster",
      "Form a new cluster from N nodes that start together. Above 1, requires --join."},
     {"format-level", kField<&NodeOptions::format_level, Level>, "N", "Cluster",
-     "Format level of a new cluster. Release 0.N.0 can join up to level N."},
+     "Format level of a new cluster. Release 0.7.0 can join at level 7."},
+    {"auto-finalize", kField<&NodeOptions::auto_finalize, OnOff>, "on|off", "Cluster",
+     "Finalize an upgrade once all nodes have run this release for ten minutes. Turn off on all "
+     "nodes to keep a downgrade possible."},
     {"backup-to", kField<&NodeOptions::backup_to, Text>, "URL", "Backups",
      "Make backups to s3://BUCKET/PATH or file:///PATH. Use the same settings on all nodes."},
     {"backup-every", kField<&NodeOptions::backup_every, Duration>, "DURATION", "Backups",

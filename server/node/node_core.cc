@@ -107,13 +107,6 @@ void NodeCore::OnClaimed(ClusterId by) {
 
 void NodeCore::OnLinkDown(NodeId node) { impl_->WakeSleepersOf(node); }
 
-void NodeCore::OnOldClient(const std::string& address) {
-  impl_->control_executor().Post(
-      [node = impl_.get(), address] { node->control->OnOldClient(address); });
-}
-
-bool NodeCore::HasSplit(ShardId shard) const { return impl_->old_clients.HasSplit(shard); }
-
 Router& NodeCore::router(std::size_t worker) {
   Worker& owner = *impl_->workers[worker];
   owner.router().OfferFormatLevel(owner.format_level());

@@ -54,8 +54,6 @@ class NodeCore final : public NodeDoor {
   // A link to that node, over which something was sent, went down.
   void OnLinkDown(NodeId node) override;
   void OnClaimed(ClusterId by) override;
-  void OnOldClient(const std::string& address) override;
-  bool HasSplit(ShardId shard) const override;
 
   // ---- for the doors (HTTP, embedded client) ----
   // Use from that worker only. The caller's operations are answered through any leader in the

@@ -39,7 +39,7 @@ TEST_F(CallerBatchesTest, OneThatOnlyReadsHasNoSessionAndNoUnknownOutcome) {
   EXPECT_EQ(Do(BatchOn(BatchOpKind::kGet, "t", "u")).code, Errc::kUnavailable);
 }
 
-TEST_F(CallerBatchesTest, FromLevel3TheShardOfACounterIsTheHome) {
+TEST_F(CallerBatchesTest, FromWireTheShardOfACounterIsTheHome) {
   const auto [low, high] =
       ShardOf("t", 16) < ShardOf("u", 16) ? std::pair("t", "u") : std::pair("u", "t");
   const Operation batch{.kind = OperationKind::kBatch,

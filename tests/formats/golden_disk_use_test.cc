@@ -1,4 +1,5 @@
 // What format level 5 stores and reports about space, health and the use of disks.
+#include "kv/upgrade/old_levels.h"
 #include "server/node/placement/report_changes.h"
 #include "tests/formats/golden_file.h"
 
@@ -35,36 +36,24 @@ TEST(GoldenDiskUseTest, CommandsRowsAndReportsStayTheSame) {
   changes.report.vitals = {
       {{rebalance::LatencyKind::kRead, 900}}, {40, 50}, {{Incarnation{7}, {512, 3}}}};
   changes.report.replicas.emplace_back().vitals = {1000, 20, true, Errc::kNoSpace, 250, 9, 8};
-  const std::string bytes = Encode(ToLevel3(changes, kFormatLevel5));
+  const std::string bytes = Encode(ToWire(changes, kFormatLevel5));
   expect("Report", bytes);
-  const node::NodeReport received = FromLevel3(Decode<node::Level3Report>(bytes).value()).report;
+  const node::NodeReport received = FromWire(Decode<node::WireReport>(bytes).value()).report;
   EXPECT_TRUE(received.vitals == changes.report.vitals &&
               received.replicas == changes.report.replicas);
 }
 
-TEST(GoldenReportTest, DirectReadsAreLeftOutWhereTheyCannotBeNamed) {
+TEST(GoldenReportTest, HealthTravels) {
   node::ReportChanges changes;
-  rebalance::ReplicaReport& replica = changes.report.replicas.emplace_back();
-  replica.ops_per_s = 20'005;
-  replica.vitals.emplace().direct_reads_per_s = 20'000;
-  EXPECT_EQ(ToLevel3(changes, kFormatLevel4).changes.report.replicas[0].ops_per_s, 5);
-  EXPECT_EQ(ToLevel3(changes, kFormatLevel5).changes.report.replicas[0].ops_per_s, 20'005);
-}
-
-TEST(GoldenReportTest, HealthTravelsFromLevel6) {
-  node::ReportChanges changes;
-  const std::string without = Encode(ToLevel3(changes, kFormatLevel5));
   changes.report.health = {{NodeId{2}, NodeId{300}},
                            {NodeId{4}},
                            {{Incarnation{5}, rebalance::LatencyKind::kRead, 2500}},
                            {{{ShardId{6}, ReplicaId{7}}, Incarnation{8}, Errc::kNoSpace}},
                            90,
                            true};
-  EXPECT_EQ(Encode(ToLevel3(changes, kFormatLevel5)), without);
   GoldenFile file("reports.txt", kSixthRelease);
-  const std::string bytes = file.Bytes("Report", Encode(ToLevel3(changes, kFormatLevel6)));
-  EXPECT_EQ(FromLevel3(Decode<node::Level3Report>(bytes).value()).report.health,
-            changes.report.health)
+  const std::string bytes = file.Bytes("Report", Encode(ToWire(changes, kFormatLevel6)));
+  EXPECT_EQ(FromWire(Decode<node::WireReport>(bytes).value()).report.health, changes.report.health)
       << kAdvice;
 }
 
@@ -76,10 +65,10 @@ TEST(GoldenPlannerTest, Level6AddsProfilesAndTheMonitorsHistory) {
                                {{NodeId{3}, {{900, 30'000}, true, 2, SlowCause::kStall}}},
                                {{Incarnation{4}, {901, 60'000}}},
                                {{{NodeId{1}, NodeId{2}}, {902, 30'000}}}};
-  const GoldenFile::Lines lines{{"Report", Encode(ToLevel3(changes, kFormatLevel6))},
+  const GoldenFile::Lines lines{{"Report", Encode(ToWire(changes, kFormatLevel6))},
                                 {"MonitorHistory", Encode(PlacementChange(history))}};
   EXPECT_EQ(GoldenFile("planner.txt", kSixthRelease).All(lines), lines) << kUpgradeAdvice;
-  EXPECT_EQ(FromLevel3(Decode<node::Level3Report>(lines[0].second).value()).report.profile,
+  EXPECT_EQ(FromWire(Decode<node::WireReport>(lines[0].second).value()).report.profile,
             changes.report.profile);
 }
 

@@ -1,5 +1,6 @@
 // The calls and rows of release 0.5.0 that no test of a single feature records.
 #include "kv/api/implicit_session.h"
+#include "kv/upgrade/old_levels.h"
 #include "server/node/common/node_rpc.h"
 #include "tests/formats/golden_file.h"
 #include "tests/store/machine_fixture.h"

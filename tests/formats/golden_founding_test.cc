@@ -1,4 +1,5 @@
 // What the nodes of a cluster that they found together store and send, from format level 5 on.
+#include "kv/upgrade/old_levels.h"
 #include "rebalance/placement/founding.h"
 #include "server/node/common/node_rpc.h"
 #include "server/node/control/state/catalog.h"

@@ -5,7 +5,6 @@
 #include "kv/api/watch_cursor.h"
 #include "server/node/common/node_rpc.h"
 #include "server/node/control/state/catalog.h"
-#include "server/node/control/state/old_client_record.h"
 #include "tests/formats/golden_file.h"
 #include "tests/txn/shard_fixture.h"
 
@@ -66,7 +65,7 @@ TEST(GoldenFourthReleaseTest, TokensAndCursorsKeepTheirMeaning) {
 
 TEST(GoldenFourthReleaseTest, RecordsOfANodeAndOfThePlacementAreKept) {
   GoldenFile file("records.txt", kFourthRelease);
-  file.Says("old_client", node::OldClientSighting{"c1:5000", 900});
+  file.Bytes("old_client", "");  // no longer read
   store::MemDisk disk(store::MemDiskOptions{});
   node::Catalog catalog(disk);
   ASSERT_TRUE(catalog.SaveClaim(ClusterId{77}));

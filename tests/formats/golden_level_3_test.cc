@@ -92,7 +92,7 @@ TEST(GoldenLevel3Test, PlacementHasANewCommandRowAndReport) {
   }
   const node::NodeLatencies latencies{{{NodeId{2}, 120'000}}, {{Incarnation{1}, 3'000}}};
   ExpectRecorded(file, "Level3Report",
-                 Encode(node::Level3Report{{.id = 8, .base = 7}, 3, latencies}));
+                 Encode(node::WireReport{{.id = 8, .base = 7}, 3, latencies}));
 }
 
 TEST(GoldenLevel3Test, SplitsHaveDecreesRowsAndCalls) {

@@ -1,6 +1,7 @@
 // The calls and rows of release 0.6.0 that no test of a single feature records.
 #include "kv/api/implicit_session.h"
 #include "kv/api/read_snapshot.h"
+#include "kv/upgrade/old_levels.h"
 #include "server/node/common/node_rpc.h"
 #include "server/node/read_snapshot/read_snapshot_steps.h"
 #include "tests/formats/golden_file.h"

@@ -28,7 +28,7 @@ TEST(GoldenThirdReleaseTest, CallsOfASplitAreWrittenAndReadAsBefore) {
   ExpectWrittenAndRead(
       file, "ScanShardsRequest",
       ScanShardsRequest{.shards = {{.shard = ShardId{3}, .start = "position"}}, .depths = {2}});
-  const node::Level3Report report{
+  const node::WireReport report{
       .level = 3,
       .split = {.workers = 4, .old_client = "c1:5000"},
       .replica_splits = {{.depth = 2, .sweeping = true}, {.depth = 5, .hot_tag = true}}};

@@ -73,7 +73,6 @@ class HostNode : private WithNodeResources, public HostEnv, public HostOwner {
  public:
   HostNode(HostCluster& cluster, NodeId id);
   using WithNodeResources::AddDisk;
-  void SetFormatLevel(FormatLevel level) { state.format_level = level; }
   void SetFollowerReads(bool on) { state.follower_reads = on; }
   DirectReader reader() const { return {state.local_shards, executor()}; }
   std::string GetDirectly(std::string_view key, Consistency consistency = {}) const {

@@ -55,10 +55,13 @@ class WorldTransport : public Transport {
     addresses_ = std::move(addresses);
   }
   void SetIdentity(ClusterId, NodeId node) override { self_ = node; }
+  std::optional<Hello> LastHelloFrom(const std::string& address) override;
+  void RequireFormatLevel(FormatLevel level) override { required_level = level; }
 
   const std::map<NodeId, std::string>& addresses() const { return addresses_; }
   NodeId self() const { return self_; }
   std::uint64_t used = 0;  // envelopes and calls that this node sent
+  FormatLevel required_level = 0;
 
  private:
   std::string AddressOf(NodeId node) const {
@@ -254,6 +257,12 @@ inline void WorldTransport::Send(std::vector<consensus::Envelope> envelopes) {
 inline void WorldTransport::Call(Executor& on, NodeId to, Channel, RpcRequest request,
                                  RpcReply reply) {
   CallAddress(on, AddressOf(to), std::move(request), std::move(reply));
+}
+
+inline std::optional<Hello> WorldTransport::LastHelloFrom(const std::string& address) {
+  WorldNode* const node = world_->Find(address);
+  if (!node || node->silent) return std::nullopt;
+  return Hello{.newest = node->config.newest_format_level, .cluster = node->core().cluster()};
 }
 
 inline void WorldTransport::CallAddress(Executor& on, const std::string& address,

@@ -18,7 +18,7 @@ class ClusterMonitorTest : public testing::Test {
   ClusterMonitorTest() {
     state_.Apply(
         Slot{1}, 1,
-        {NodeId{1}, Founding{{1}, 1, 3, kFormatLevel5, {MakeNode(1), MakeNode(2), MakeNode(3)}}});
+        {NodeId{1}, Founding{{1}, 1, 3, kOldestLevel, {MakeNode(1), MakeNode(2), MakeNode(3)}}});
     for (const ReplicaPlace& place : state_.shards()[0].entry.replicas) {
       NodeReport& report = reports_[place.node.value];
       report.node = *state_.Node(place.node);
@@ -133,7 +133,7 @@ TEST_F(ClusterMonitorTest, ALinkThatFailsAgainStaysCutForLonger) {
 
 TEST_F(ClusterMonitorTest, DirectReadsAreNoCauseForASplit) {
   state_.Apply(Slot{2}, 1, {NodeId{1}, ChangeLevel3Settings{.split = {{true}}}});
-  state_.Apply(Slot{3}, 1, {NodeId{1}, JoinAtLevel{{MakeNode(4)}, kFormatLevel5}});
+  state_.Apply(Slot{3}, 1, {NodeId{1}, JoinAtLevel{{MakeNode(4)}, kOldestLevel}});
   reports_[4].node = *state_.Node({4});
   const auto causes = [this] {
     ClusterView view = Run(120s);

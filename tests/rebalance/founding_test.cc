@@ -9,7 +9,7 @@ namespace {
 
 // One node for each letter, which is its zone.
 Founding FoundingIn(std::string_view zones, std::uint32_t replicas = 3, std::size_t disks = 1) {
-  Founding founding{ClusterId{7}, 64, replicas, kFormatLevel5, {}};
+  Founding founding{ClusterId{7}, 64, replicas, kOldestLevel, {}};
   Incarnation last;
   for (const char zone : zones) {
     NodeRecord& node = founding.nodes.emplace_back();

@@ -131,7 +131,7 @@ TEST(GoalsTest, ReplicasMoveForLoadOnlyNearSaturation) {
 
 TEST(GoalsTest, AShardSplitsWhileItsDiskStillHasTheRoom) {
   GoalCluster cluster(1, 3, 3);
-  cluster.Do(RaiseFormatLevel{kFormatLevel5, cluster.state.Members()});
+  cluster.Do(RaiseFormatLevel{kOldestLevel, cluster.state.Members()});
   cluster.Do(ChangeLevel3Settings{.split = {{true, UINT64_MAX}}});
   const auto splits_at = [&](std::uint64_t percent) {
     ShardLoad& load = cluster.view.loads[{0}];

@@ -14,8 +14,8 @@ namespace {
 class MoveControllerTest : public testing::Test {
  protected:
   MoveControllerTest() {
-    Apply(Founding{{1}, 1, 3, kFormatLevel5, {MakeNode(1), MakeNode(2), MakeNode(3)}});
-    Apply(JoinAtLevel{{MakeNode(4)}, kFormatLevel5});
+    Apply(Founding{{1}, 1, 3, kOldestLevel, {MakeNode(1), MakeNode(2), MakeNode(3)}});
+    Apply(JoinAtLevel{{MakeNode(4)}, kOldestLevel});
     config_.epoch = Epoch{1};
     for (const ReplicaPlace& place : state_.shards()[0].entry.replicas) {
       config_.voters.push_back({place.replica, place.node});

@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 
 #include "kv/base/random.h"
+#include "kv/upgrade/old_levels.h"
 #include "placement_fixture.h"
 
 namespace decree::rebalance {

@@ -176,7 +176,7 @@ TEST(PlacementRulesTest, NotEvenAForcedSplitStartsOnAnUnfitShard) {
        {"full", [](RuleCluster& c) { c.Fill(2); }},
        {"moving", [](RuleCluster& c) { c.Do(c.MoveOfShard0()); }},
        {"sweeping", [](RuleCluster& c) { c.view.loads[{0}].sweeping = true; }}},
-      [](RuleCluster& c) { return !FindSplitObstacle(c.Look(), {0}, /*force=*/true); });
+      [](RuleCluster& c) { return !FindSplitObstacle(c.Look(), {0}); });
 }
 
 }  // namespace

@@ -18,7 +18,7 @@ namespace {
 class SplitTest : public testing::Test, protected PlannedCluster {
  protected:
   SplitTest() : PlannedCluster(2, 1) {
-    Do(RaiseFormatLevel{.level = kFormatLevel3, .members = {NodeId{1}}});
+    Do(RaiseFormatLevel{.level = kOldestLevel, .members = {NodeId{1}}});
     view.workers = 1;
   }
 
@@ -149,7 +149,7 @@ TEST_F(SplitTest, SplitsForLoadUnlessOneTagHasIt) {
 TEST_F(SplitTest, SplitsForIdleDisks) {
   TurnOn();
   EXPECT_EQ(AdviceAfter(60min), "");
-  Do(JoinAtLevel{{MakeNode(2)}, kFormatLevel3});
+  Do(JoinAtLevel{{MakeNode(2)}, kOldestLevel});
   EXPECT_EQ(AdviceAfter(60min), "small_and_idle");
   view.loads[{1}].ops_per_s = 100;
   EXPECT_EQ(AdviceAfter(10s), "split 0");
@@ -161,7 +161,7 @@ TEST_F(SplitTest, SplitsForIdleDisks) {
 
 TEST_F(SplitTest, GoesOnToAPowerOfTwoButDoesNotBeginForThat) {
   TurnOn();
-  for (const std::uint32_t node : {2U, 3U}) Do(JoinAtLevel{{MakeNode(node)}, kFormatLevel3});
+  for (const std::uint32_t node : {2U, 3U}) Do(JoinAtLevel{{MakeNode(node)}, kOldestLevel});
   view.loads[{0}].ops_per_s = 100;
   SplitPlanner planner;
   planner.Observe(Look());
@@ -176,24 +176,22 @@ TEST_F(SplitTest, GoesOnToAPowerOfTwoButDoesNotBeginForThat) {
 TEST_F(SplitTest, NeedsSpaceForCopiesOfTheStoredAnswers) {
   view.disk_used_bytes[Incarnation{100}] = 0;
   view.loads[{0}].answer_bytes = state.Node({1})->disks.front().capacity_bytes / 4;
-  EXPECT_FALSE(FindSplitObstacle(Look(), {0}, false));
+  EXPECT_FALSE(FindSplitObstacle(Look(), {0}));
   view.loads[{0}].uncompacted_splits = 2;
-  EXPECT_TRUE(FindSplitObstacle(Look(), {0}, false));
+  EXPECT_TRUE(FindSplitObstacle(Look(), {0}));
 }
 
 TEST_F(SplitTest, SaysThatDisksStayEmptyWhileSplittingIsOff) {
-  Do(JoinAtLevel{{MakeNode(2)}, kFormatLevel3});
+  Do(JoinAtLevel{{MakeNode(2)}, kOldestLevel});
   EXPECT_EQ(AdviceAfter(0s), "");
-  Do(JoinAtLevel{{MakeNode(3)}, kFormatLevel3});
+  Do(JoinAtLevel{{MakeNode(3)}, kOldestLevel});
   EXPECT_EQ(AdviceAfter(0s), "split_off");
 }
 
-TEST_F(SplitTest, FromLevel4AFurtherSplitWaitsOnlyForALongBacklog) {
+TEST_F(SplitTest, AFurtherSplitWaitsOnlyForALongBacklog) {
   TurnOn();
-  Do(JoinAtLevel{{MakeNode(2)}, kFormatLevel3});
+  Do(JoinAtLevel{{MakeNode(2)}, kOldestLevel});
   view.loads[{0}] = view.loads[{1}] = {.ops_per_s = 100, .sweeping = true, .uncompacted_splits = 2};
-  EXPECT_EQ(AdviceAfter(10s), "sweeping");
-  Do(RaiseFormatLevel{kFormatLevel4, state.Members()});
   EXPECT_EQ(AdviceAfter(10s), "split 0");
   view.loads[{0}].uncompacted_splits = view.loads[{1}].uncompacted_splits = 3;
   EXPECT_EQ(AdviceAfter(10s), "compacting");
@@ -219,9 +217,6 @@ TEST_F(SplitTest, ANewLeaderContinuesTheWaitOnceItSeesTheLoad) {
 TEST_F(SplitTest, SaysWhyItDoesNotSplit) {
   TurnOn();
   view.loads[{0}].bytes = 4 << 20;
-  view.old_client = "10.0.0.1:5";
-  EXPECT_EQ(AdviceAfter(1min), "old_clients");
-  EXPECT_FALSE(FindSplitObstacle(Look(), {0}, true));
   view.disk_used_bytes[Incarnation{100}] = std::uint64_t{1} << 40;
   EXPECT_EQ(AdviceAfter(1min), "disk_full");
   view.alive[{1}] = false;

@@ -31,7 +31,7 @@ TEST_F(IdempotencyTest, ARepeatGetsTheFirstAnswerAndDoesNotRun) {
   EXPECT_EQ(facts().last_version, first.version + 1);
 }
 
-TEST_F(IdempotencyTest, FromLevel3ARepeatRenewsAClaim) {
+TEST_F(IdempotencyTest, FromWireARepeatRenewsAClaim) {
   const auto claim_after = [this](WallMs pause, std::uint64_t name, std::uint64_t asked) {
     time_ms() += pause;
     return Do(Once(name, {.kind = CommandKind::kClaim, .key = "k"}, asked)).code;

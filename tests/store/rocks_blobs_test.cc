@@ -61,14 +61,14 @@ class RocksBlobsTest : public testing::Test {
     options.segment_bytes = 1 << 16;
     options.max_reserve_file_bytes = kBlobMib;
     disk_ = OpenFileDisk(options).value();
-    EXPECT_TRUE(disk_->RaiseFormatLevel(kFormatLevel2));
+    EXPECT_TRUE(disk_->RaiseFormatLevel(kOldestLevel));
   }
   void Reopen() {
     engine_.reset();
     engine_ = disk_->OpenRows(key_).value();
   }
   void WriteLargeRows(int count) {
-    disk_->UseFormatLevel(kFormatLevel2);
+    disk_->UseFormatLevel(kOldestLevel);
     Reopen();
     for (int i = 0; i < count; ++i) ASSERT_TRUE(WriteRow(*engine_, std::to_string(i), large_));
     ASSERT_TRUE(FlushAndWait(*engine_));
@@ -97,8 +97,7 @@ class RocksBlobsTest : public testing::Test {
   std::unique_ptr<Engine> engine_;
 };
 
-TEST_F(RocksBlobsTest, OnlyAClusterAtLevel2WritesBlobFiles) {
-  disk_->UseFormatLevel(kFirstFormatLevel);
+TEST_F(RocksBlobsTest, RowsFromBeforeBlobFilesStayReadable) {
   Reopen();
   ASSERT_TRUE(WriteRow(*engine_, "old", large_));
   ASSERT_TRUE(FlushAndWait(*engine_));

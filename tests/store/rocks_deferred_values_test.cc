@@ -24,8 +24,8 @@ class DeferredValuesTest : public testing::Test {
     options.segment_bytes = 1 << 16;
     options.max_reserve_file_bytes = 1 << 20;
     disk_ = OpenFileDisk(options).value();
-    EXPECT_TRUE(disk_->RaiseFormatLevel(kFormatLevel2));
-    disk_->UseFormatLevel(kFormatLevel2);
+    EXPECT_TRUE(disk_->RaiseFormatLevel(kOldestLevel));
+    disk_->UseFormatLevel(kOldestLevel);
     engine_ = disk_->OpenRows(Key(1, 1)).value();
   }
 

@@ -42,7 +42,7 @@ struct MemImage {
   std::map<std::string, std::string, std::less<>> meta;
   std::map<ReplicaKey, std::string> damaged_rows;  // a row of the replica that cannot be read
   std::optional<Error> unusable;                   // why the disk does not open any more
-  FormatLevel format_level = kFirstFormatLevel;
+  FormatLevel format_level = kOldestLevel;
 };
 
 // Lock order: a table's mutex before the core's; neither is held while foreign code runs.

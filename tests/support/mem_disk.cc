@@ -311,6 +311,11 @@ FormatLevel MemDisk::format_level() const {
   return impl_->core->image.format_level;
 }
 
+void MemDisk::SetFormatLevel(FormatLevel level) {
+  const std::lock_guard lock(impl_->core->mutex);
+  impl_->core->image.format_level = level;
+}
+
 Status MemDisk::RaiseFormatLevel(FormatLevel level) {
   impl_->NoteMetadataWrite();
   const std::lock_guard lock(impl_->core->mutex);

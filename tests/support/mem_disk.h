@@ -43,6 +43,7 @@ class MemDisk : public Disk {
   Incarnation incarnation() const override;
   FormatLevel format_level() const override;
   Status RaiseFormatLevel(FormatLevel level) override;
+  void SetFormatLevel(FormatLevel level);  // as if an earlier release had written the disk
   const std::string& path() const override;
   Log& log() override;
   DiskSpace space() const override;

@@ -65,8 +65,8 @@ EDGES = {
 # The folders of server/node, lowest first. A file includes only its own folder and earlier ones.
 NODE_FOLDERS = [f"server/node/{name}".rstrip("/") for name in (
     "common", "clock", "health", "context", "compaction", "transfer", "group", "write", "split",
-    "txn", "read", "watch", "read_snapshot", "backup", "repair", "worker", "placement", "admin",
-    "control/state", "control/startup", "control/recovery", "control/placement",
+    "txn", "read", "watch", "read_snapshot", "backup", "repair", "worker", "placement",
+    "control/state", "upgrade", "admin", "control/startup", "control/recovery", "control/placement",
     "control/reporting", "control", "")]
 # Of modules in server/node that include each other. A module is a source with its header.
 MAX_NODE_CYCLE = 3

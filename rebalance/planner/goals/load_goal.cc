@@ -9,7 +9,7 @@
 namespace decree::rebalance {
 namespace {
 
-// Below format level 5, nodes do not report their load, and the request rates have to do.
+// Until a node reports its load, the request rates have to do.
 bool IsLightlyLoaded(const NodeModel& node) { return node.load.value_or(1) < kLightLoad; }
 
 // A node that was found to be weak gets no replicas back for a quiet hour.

@@ -92,8 +92,8 @@ struct NodeOptions {  // only `dirs` is needed
   LogSink log{};  // from any thread; empty: nothing is logged
   // Requests that take longer are logged, with what took their time, but no keys. 0: none.
   std::chrono::milliseconds slow_request{1000};
-  // New cluster only: its format level. 0 selects the newest; 1 lets nodes of release 0.1.0 join,
-  // 2 those of 0.2.0, and 3 those of 0.3.0.
+  // New cluster only: its format level. 0 selects the newest, and 7 lets nodes of release 0.7.0
+  // join. A lower one counts as 7.
   std::uint32_t format_level = 0;
   // The node's memory budget in bytes, at least 128 MiB: caches, write buffers, the retained log,
   // and requests at its ports. It does not cover calls that the program has pending through
@@ -111,7 +111,7 @@ struct NodeOptions {  // only `dirs` is needed
   std::uint32_t bootstrap_expect = 0;
   // This node gets a voter of every shard, so that its reads stay local when the cluster has more
   // nodes than replicas. `replicas`, zones and free space come first; an alarm then says why a
-  // shard is missing. It needs format level 6.
+  // shard is missing.
   bool all_shards = false;
   // False: Open creates no directory and no store. It returns kNotFound if one of `dirs` is
   // missing, or if none of them holds a store.
@@ -132,6 +132,9 @@ struct NodeOptions {  // only `dirs` is needed
 
   // How often the replicas of all shards are compared in the background. 0: never.
   std::chrono::seconds compare_every = std::chrono::days(1);
+  // The cluster finalizes an upgrade once all nodes have run this release for ten minutes, and a
+  // node without peers before Open returns. False on every node keeps a downgrade possible.
+  bool auto_finalize = true;
 };
 
 }  // namespace decree

@@ -228,6 +228,10 @@ void Peer::OnFrame(const Frame& frame) {
 void Peer::OnHello(const Frame& frame) {
   const auto hello = Decode<Hello>(frame.payload);
   if (!hello) return CloseLink("malformed Hello handshake");
+  {
+    const std::lock_guard lock(hello_mutex_);
+    last_hello_ = *hello;
+  }
   const auto protocol = CommonProtocol(identity_.ToPeerHello(), *hello);
   if (!protocol) return CloseLink(protocol.error().detail());
   const ClusterId ours{identity_.cluster.load()};

@@ -59,6 +59,10 @@ class Peer final : public FrameLink::Owner, public std::enable_shared_from_this<
 
   // What the link spoke when it was last made; 0: it was not yet.
   std::uint64_t protocol() const { return protocol_; }
+  std::optional<Hello> last_hello() const {
+    const std::lock_guard lock(hello_mutex_);
+    return last_hello_;
+  }
 
  private:
   enum class State { kIdle, kDialling, kGreeting, kUp, kBackoff, kShut };
@@ -114,6 +118,8 @@ class Peer final : public FrameLink::Owner, public std::enable_shared_from_this<
 
   std::atomic<bool> up_{false};
   std::atomic<std::uint64_t> protocol_{0};
+  mutable std::mutex hello_mutex_;
+  std::optional<Hello> last_hello_;
   std::atomic<std::uint64_t> losses_{0};  // while it was up
   std::atomic<Duration> round_trip_{Duration{}};
   // Of the worker.

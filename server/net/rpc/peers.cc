@@ -164,6 +164,11 @@ void Peers::CallAddress(Executor& on, const std::string& rpc_address, RpcRequest
   });
 }
 
+std::optional<Hello> Peers::LastHelloFrom(const std::string& rpc_address) {
+  const auto peer = impl_->FindAddress(rpc_address);
+  return peer ? peer->last_hello() : std::nullopt;
+}
+
 void Peers::ClaimAddress(NodeId node, const std::string& rpc_address) {
   const std::lock_guard lock(impl_->mutex);
   if (impl_->shut) return;

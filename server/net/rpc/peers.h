@@ -35,6 +35,7 @@ class Peers final : public node::Transport {
             RpcReply reply) override;
   void CallAddress(Executor& on, const std::string& rpc_address, RpcRequest request,
                    RpcReply reply) override;
+  std::optional<Hello> LastHelloFrom(const std::string& rpc_address) override;
   void ClaimAddress(NodeId node, const std::string& rpc_address) override;
   void SetAddresses(std::map<NodeId, std::string> rpc_addresses) override;
   void SetIdentity(ClusterId cluster, NodeId node) override;

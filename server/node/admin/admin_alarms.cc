@@ -258,8 +258,7 @@ json::array AlarmsJson(const AdminView& view) {
     alarms.push_back(
         {{"shard", ShardNumber(shard)}, {"move", 0}, {"reason", reason}, {"reason_text", reason}});
   }
-  const bool stored = view.state.format_level() >= kFormatLevel2;
-  for (const ClockAlarm& alarm : FindClockAlarms(view.clocks, stored ? 0 : view.now)) {
+  for (const ClockAlarm& alarm : FindClockAlarms(view.clocks)) {
     AddNodeAlarm(alarms, "clock_skew", alarm.node, alarm.reason);
   }
   AddDiskAlarms(view, alarms);

@@ -227,6 +227,7 @@ void Impl::SplitShard(AdminCall&& call) {
   if (!shard) return call.Fail(shard.error());
   const Result<json::object> fields = call.Json();
   if (!fields) return call.Fail(fields.error());
+  // `force` has no effect, but the command line of release 0.7.0 sends it.
   std::map<std::string, bool> flags = {{"force", false}, {"during_sweep", false}};
   for (auto& [name, flag] : flags) {
     const json::value* given = fields->if_contains(name);
@@ -236,8 +237,8 @@ void Impl::SplitShard(AdminCall&& call) {
     }
     flag = given != nullptr && *given == true;
   }
-  if (const auto obstacle = rebalance::FindSplitObstacle(leader.View(), *shard, flags["force"],
-                                                         flags["during_sweep"])) {
+  if (const auto obstacle =
+          rebalance::FindSplitObstacle(leader.View(), *shard, flags["during_sweep"])) {
     return call.Fail({obstacle->error.code(), rebalance::DisplayText(obstacle->error.detail())});
   }
   const rebalance::StartSplit start{*shard, port.state()->Shard(*shard)->entry.epoch,
@@ -328,8 +329,7 @@ void Impl::ChangeNode(AdminCall&& call) {
     return call.Fail({Errc::kConflict, "node " + call.target.item + " is not being drained"});
   }
   // The steps of a rolling restart must not cancel a drain, even if the maintenance has run out.
-  if (change.state == NodeState::kUp && drains && node->maintained_until_ms != 0 &&
-      port.state()->format_level() >= kFormatLevel5) {
+  if (change.state == NodeState::kUp && drains && node->maintained_until_ms != 0) {
     return Propose(std::move(call), rebalance::Maintain{id, 0, change.reason}, [id](const auto&) {
       const char* const note = "its maintenance has ended; undrain it again to end its drain too";
       return AdminOk(json::object{{"id", id.value}, {"draining", true}, {"note", note}}, 202);
@@ -420,8 +420,6 @@ void Impl::ChangeDisk(AdminCall&& call) {
   if (!*index) return call.Fail({Errc::kInvalidArgument, "this request requires 'disk'"});
   const Result<Incarnation> disk = FindDisk(*port.state(), *node, **index);
   if (!disk) return call.Fail({Errc::kNotFound, disk.error().detail()});
-  const Status supported = RequireLevel5(*port.state(), "draining or removing a disk");
-  if (!supported) return call.Fail(supported.error());
   const DiskUse present = port.state()->Node(*node)->disks[**index].use;
   rebalance::SetDiskUse change{*node, **index, DiskUse::kInUse};
   if (call.target.action == "drain-disk") change.use = DiskUse::kDraining;

@@ -50,7 +50,6 @@ boost::json::object MoveJson(const AdminView& view, const rebalance::MoveRecord&
 boost::json::object DecreesJson(const rebalance::PlacementState& state, std::uint64_t from,
                                 std::size_t limit, std::int64_t clock_offset_ms = 0);
 boost::json::object SettingsJson(const rebalance::PlacementState& state);
-Status RequireLevel5(const rebalance::PlacementState& state, const std::string& feature);
 // The change that a PATCH body asks for; the reason if a field is unknown or malformed.
 Result<rebalance::PlacementChange> ReadSettings(const boost::json::object& patch,
                                                 const rebalance::PlacementState& state);

@@ -69,15 +69,10 @@ Status ReadNumber(const std::string& name, const json::value& value, T low, T hi
   return {};
 }
 
-Result<rebalance::MoveVerify> ReadMoveVerify(const json::value& value, FormatLevel level) {
+Result<rebalance::MoveVerify> ReadMoveVerify(const json::value& value) {
   if (value != "checksums" && value != "full") {
     return Error(Errc::kInvalidArgument,
                  "move_verify must be \"checksums\" or \"full\", found " + JsonExcerpt(value));
-  }
-  if (level < kFormatLevel3) {
-    return Error(Errc::kImpossible,
-                 "move_verify needs format level 3, and verification is always full below it: "
-                 "upgrade all nodes, then run `decree upgrade finalize`");
   }
   return value == "full" ? rebalance::MoveVerify::kFull : rebalance::MoveVerify::kChecksums;
 }
@@ -89,11 +84,6 @@ Result<std::vector<std::string>> ReadLeaderZones(const json::value& value,
   if (names == nullptr || !std::ranges::all_of(*names, &json::value::is_string)) {
     return Error(Errc::kInvalidArgument,
                  "leader_zones must be an array of zone names, found " + JsonExcerpt(value));
-  }
-  if (state.format_level() < kFormatLevel3) {
-    return Error(Errc::kImpossible,
-                 "leader_zones needs format level 3: upgrade all nodes, then run `decree upgrade "
-                 "finalize`");
   }
   std::vector<std::string> zones;
   for (const json::value& name : *names) {
@@ -111,14 +101,9 @@ Result<std::vector<std::string>> ReadLeaderZones(const json::value& value,
 constexpr std::uint64_t kMaxRate = std::uint64_t{1} << 40;
 constexpr std::uint64_t kMaxDelay = 365ull * 24 * 3600;
 
-Status PatchSplit(const std::string& name, const json::value& value, FormatLevel level,
+Status PatchSplit(const std::string& name, const json::value& value,
                   rebalance::ChangeSplitSettings* s) {
   constexpr std::uint64_t kMaxSplitBytes = std::uint64_t{1} << 50;
-  if (level < kFormatLevel3) {
-    return Error(Errc::kImpossible,
-                 name + " needs format level 3: upgrade all nodes, then run `decree upgrade "
-                        "finalize`");
-  }
   if (name == "split") return ReadSwitch(name, value, &s->automatic);
   if (name == "split_bytes") {
     return ReadNumber<std::uint64_t>(name, value, 1024, kMaxSplitBytes, &s->bytes);
@@ -156,12 +141,6 @@ Status PatchOne(const std::string& name, const json::value& value, rebalance::Ch
 
 }  // namespace
 
-Status RequireLevel5(const rebalance::PlacementState& state, const std::string& feature) {
-  if (state.format_level() >= kFormatLevel5) return {};
-  return Error(Errc::kImpossible, feature + " needs format level 5: upgrade all nodes, then run "
-                                            "`decree upgrade finalize`");
-}
-
 json::object SettingsJson(const rebalance::PlacementState& state) {
   const rebalance::Settings& settings = state.settings();
   json::object all{{"rebalance", Switch(settings.rebalance)},
@@ -174,17 +153,13 @@ json::object SettingsJson(const rebalance::PlacementState& state) {
                    {"dead_node_delay_s", settings.dead_node_delay_s},
                    {"switch_wait_ms", settings.switch_wait_ms},
                    {"move_stall_s", settings.move_stall_s}};
-  if (state.format_level() >= kFormatLevel3) {
-    all["move_verify"] = rebalance::MoveVerifyName(settings.move_verify);
-    all["leader_zones"] = json::array(settings.leader_zones.begin(), settings.leader_zones.end());
-    all["split"] = Switch(settings.split.automatic);
-    all["split_bytes"] = settings.split.bytes;
-    all["split_ops_per_s"] = settings.split.ops_per_s;
-  }
-  if (state.format_level() >= kFormatLevel5) {
-    all["disk_high_percent"] = settings.disk_high_percent;
-    all["follower_reads"] = Switch(settings.follower_reads);
-  }
+  all["move_verify"] = rebalance::MoveVerifyName(settings.move_verify);
+  all["leader_zones"] = json::array(settings.leader_zones.begin(), settings.leader_zones.end());
+  all["split"] = Switch(settings.split.automatic);
+  all["split_bytes"] = settings.split.bytes;
+  all["split_ops_per_s"] = settings.split.ops_per_s;
+  all["disk_high_percent"] = settings.disk_high_percent;
+  all["follower_reads"] = Switch(settings.follower_reads);
   return all;
 }
 
@@ -195,27 +170,24 @@ Result<rebalance::PlacementChange> ReadSettings(const json::object& patch,
   std::optional<bool> follower_reads;
   for (const auto& [name, value] : patch) {
     if (name == "move_verify") {
-      const Result<rebalance::MoveVerify> verify = ReadMoveVerify(value, state.format_level());
+      const Result<rebalance::MoveVerify> verify = ReadMoveVerify(value);
       if (!verify) return verify.error();
       change.move_verify = *verify;
-    } else if (name == "disk_high_percent" && value == 0 && state.format_level() >= kFormatLevel6) {
+    } else if (name == "disk_high_percent" && value == 0) {
       high = 0;
     } else if (name == "disk_high_percent") {
-      Status read = ReadNumber<std::uint32_t>(name, value, rebalance::kMinDiskHighPercent, 100,
-                                              &high);
-      if (read) read = RequireLevel5(state, "disk_high_percent");
+      const Status read =
+          ReadNumber<std::uint32_t>(name, value, rebalance::kMinDiskHighPercent, 100, &high);
       if (!read) return read.error();
     } else if (name == "follower_reads") {
-      Status read = ReadSwitch(name, value, &follower_reads);
-      if (read) read = RequireLevel5(state, "follower_reads");
+      const Status read = ReadSwitch(name, value, &follower_reads);
       if (!read) return read.error();
     } else if (name == "leader_zones") {
       Result<std::vector<std::string>> zones = ReadLeaderZones(value, state);
       if (!zones) return zones.error();
       change.leader_zones = *std::move(zones);
     } else if (name == "split" || name == "split_bytes" || name == "split_ops_per_s") {
-      const Status read =
-          PatchSplit(std::string(name), value, state.format_level(), &*change.split);
+      const Status read = PatchSplit(std::string(name), value, &*change.split);
       if (!read) return read.error();
     } else if (const Status read = PatchOne(std::string(name), value, &change.others); !read) {
       return read.error();

@@ -81,8 +81,7 @@ class SnapshotSurvey : public std::enable_shared_from_this<SnapshotSurvey> {
   void AddParts(NodeId node, const RpcResponse& response) {
     auto parts = Decode<std::vector<HeldSnapshot>>(response.body);
     if (response.code != Errc::kOk || !parts) {
-      const bool old = response.code == Errc::kInvalidArgument;
-      unanswered_[node] = old ? "runs a release that cannot list snapshots" : "did not answer";
+      unanswered_[node] = "did not answer";
       return;
     }
     for (const HeldSnapshot& part : *parts) {
@@ -109,7 +108,7 @@ class SnapshotSurvey : public std::enable_shared_from_this<SnapshotSurvey> {
     query_.releases ? ReleaseAll() : Answer(ListJson());
   }
 
-  // A node that cannot list its snapshots can still release those that others know of.
+  // A node that did not list its snapshots may still release those that others know of.
   void ReleaseAll() {
     pending_ = 1;
     for (const auto& [number, snapshot] : snapshots_) {
@@ -166,9 +165,7 @@ class SnapshotSurvey : public std::enable_shared_from_this<SnapshotSurvey> {
     for (const Snapshot* snapshot : oldest_first) {
       answer["snapshots"].as_array().emplace_back(SnapshotJson(*snapshot));
       if (!Reveals(*snapshot)) {
-        answer["note"] = "to see all IDs and owners, ask an upgraded node with the role admin";
-      } else if (snapshot->whole.lease.id.empty()) {
-        answer.emplace("note", "a snapshot has no known ID if a node of release 0.6.0 took it");
+        answer["note"] = "to see all IDs and owners, use the role admin";
       }
     }
     return answer;
@@ -196,7 +193,7 @@ class SnapshotSurvey : public std::enable_shared_from_this<SnapshotSurvey> {
 }  // namespace
 
 void AnswerAboutSnapshots(const AdminRequest& request, const AdminTarget& target,
-                          const ShardMap& map, FormatLevel level, NodeCaller call,
+                          const ShardMap& map, NodeCaller call,
                           std::function<void(AdminResponse)> done) {
   if (request.method != "GET" && request.method != "DELETE") {
     AdminResponse refused = AdminProblem({405, "Method not allowed", "method_not_allowed"},
@@ -206,9 +203,8 @@ void AnswerAboutSnapshots(const AdminRequest& request, const AdminTarget& target
   }
   const Result<SnapshotQuery> query = ParseSnapshotQuery(request, target, map);
   if (!query) return done(AdminProblem(query.error().code(), query.error().detail()));
-  // Below level 6 there is no snapshot, and a node may close its connection on such a call.
   std::make_shared<SnapshotSurvey>(*query, request.timeout_ms, std::move(call), std::move(done))
-      ->Start(level >= kFormatLevel6 ? map.nodes : std::vector<NodeAddress>());
+      ->Start(map.nodes);
 }
 
 }  // namespace decree::node

@@ -18,7 +18,7 @@ using NodeCaller = std::function<void(NodeId, RpcRequest, const RpcReply&)>;
 
 // Answers once, within the request's timeout, also if nodes do not respond.
 void AnswerAboutSnapshots(const AdminRequest& request, const AdminTarget& target,
-                          const ShardMap& map, FormatLevel level, NodeCaller call,
+                          const ShardMap& map, NodeCaller call,
                           std::function<void(AdminResponse)> done);
 
 }  // namespace decree::node

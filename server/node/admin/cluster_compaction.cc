@@ -78,9 +78,6 @@ void ClusterCompaction::OnResponse(Poll poll, const RpcResponse& response) {
   ReplicaCompaction& replica = replicas_[poll.index];
   const std::string node = "node " + ToString(replica.place.node);
   const Instant now = port_.executor().Now();
-  if (response.code == Errc::kInvalidArgument) {
-    return Finish(poll.index, kSkipped, node + " runs a release without compaction; upgrade it");
-  }
   if (response.code == Errc::kOk) {
     const auto progress = DecodeResponse<Method::kCompact>(response);
     if (!progress) return Finish(poll.index, kFailed, node + " sent a malformed response");

@@ -12,7 +12,7 @@ std::string DescribeSkew(std::int64_t skew_ms) {
 
 }  // namespace
 
-std::vector<ClockAlarm> FindClockAlarms(const ClockReport& clocks, WallMs unstored_time) {
+std::vector<ClockAlarm> FindClockAlarms(const ClockReport& clocks) {
   std::vector<ClockAlarm> alarms;
   const ClockReading& cluster = clocks.cluster;
   if (!cluster.from_majority) return alarms;
@@ -26,13 +26,6 @@ std::vector<ClockAlarm> FindClockAlarms(const ClockReport& clocks, WallMs unstor
     if (std::abs(skew_ms) < kClockToleranceMs) continue;
     alarms.push_back({node, "the clock of node " + ToString(node) + " is " + DescribeSkew(skew_ms) +
                                 " the majority; synchronize it"});
-  }
-  const std::int64_t offset_ms = static_cast<std::int64_t>(unstored_time) - cluster.latest;
-  if (unstored_time != 0 && std::abs(offset_ms) >= 2 * kClockToleranceMs) {
-    alarms.push_back({{},
-                      "replicated time is " + DescribeSkew(offset_ms) +
-                          " the clocks, and a restart can change TTLs; run `decree upgrade "
-                          "finalize` to store the clock offset"});
   }
   return alarms;
 }

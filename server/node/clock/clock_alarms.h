@@ -13,7 +13,6 @@ struct ClockAlarm {
   std::string reason;
 };
 
-// `unstored_time` is the replicated time of a cluster that cannot store a clock offset, else 0.
-std::vector<ClockAlarm> FindClockAlarms(const ClockReport& clocks, WallMs unstored_time);
+std::vector<ClockAlarm> FindClockAlarms(const ClockReport& clocks);
 
 }  // namespace decree::node

@@ -78,28 +78,22 @@ void ClockMonitor::OnAnswer(NodeId node, Instant sent, const RpcResponse& respon
   peer.asking = false;
   const Instant now = executor_.Now();
   const Result<WallMs> wall = DecodeResponse<Method::kReadClock>(response);
-  // Release 0.1.0 takes the call for one to the placement group, which it may not host.
-  if (response.code == Errc::kInvalidArgument || response.code == Errc::kStaleMap) {
-    peer = {.unsupported = true};
-  } else if (response.code == Errc::kOk && wall && *wall < kMaxClockSample &&
-             now - sent <= kMaxClockRoundTrip) {
-    peer = {.base = ClockBase(sent + (now - sent) / 2, *wall), .sampled = now};
-  } else {
+  if (response.code != Errc::kOk || !wall || *wall >= kMaxClockSample ||
+      now - sent > kMaxClockRoundTrip) {
     return;
   }
+  peer = {.base = ClockBase(sent + (now - sent) / 2, *wall), .sampled = now};
   Publish();
 }
 
 void ClockMonitor::Publish() {
   const Instant now = executor_.Now();
   std::vector<std::int64_t> bases;
-  std::size_t nodes = 1;
   for (auto& [node, peer] : peers_) {
     if (now - peer.sampled > kClockSampleLifetime) peer.base.reset();
     if (peer.base) bases.push_back(*peer.base);
-    nodes += peer.unsupported ? 0 : 1;
   }
-  clock_ = ClusterClock(std::move(bases), nodes);
+  clock_ = ClusterClock(std::move(bases), peers_.size() + 1);
   const WallMs wall = executor_.WallNow();
   ClockReading reading = clock_.Read(now, wall);
   reading.earliest = ClockBase(now, 0) + reading.earliest;

@@ -45,7 +45,6 @@ class ClockMonitor {
     std::optional<std::int64_t> base;  // ClockBase
     Instant sampled;
     bool asking = false;
-    bool unsupported = false;  // it runs release 0.1.0, and is not counted
   };
 
   void Tick();

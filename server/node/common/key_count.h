@@ -1,6 +1,4 @@
-// The form of Method::kReplicaStatus that also returns key counts (protocol 7). It is sent at any
-// format level, because data must be checked before an upgrade is finalized. An earlier release
-// answers it with kInvalidArgument.
+// The form of Method::kReplicaStatus that also returns key counts.
 #pragma once
 
 #include <cstdint>
@@ -20,11 +18,13 @@ struct KeyCount {
   DECREE_FIELDS(slot, keys, rows)
 };
 
+inline constexpr std::uint32_t kKeyCountTag = 7;
+
 struct KeyCountRequest {
   ReplicaKey key;
   // A StatusRequest has the tag of an optional here, so neither decodes as the other.
-  FormatLevel level = kFormatLevel7;
-  DECREE_FIELDS(key, level)
+  std::uint32_t tag = kKeyCountTag;
+  DECREE_FIELDS(key, tag)
 };
 
 struct StatusWithKeyCounts {

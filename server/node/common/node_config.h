@@ -39,8 +39,10 @@ struct NodeConfig {
   std::uint32_t replicas = 3;  // new cluster only
   // New cluster only: the highest level to start at.
   FormatLevel format_level = kNewestFormatLevel;
-  // What this node supports. Tests lower it to act as an earlier release.
+  // What this node supports. Tests lower it to act as the previous release.
   FormatLevel newest_format_level = kNewestFormatLevel;
+  bool auto_finalize = true;
+  Duration finalize_after = 10min;  // for which every member must have supported the newest level
   consensus::Options consensus;
   Duration report_every = 500ms;
   // How often the placement leader compares the replicas of all shards; 0: never.

@@ -30,9 +30,6 @@ class NodeDoor {
   virtual void OnLinkDown(NodeId) {}
   // An authenticated node of another cluster expects a member at this address.
   virtual void OnClaimed(ClusterId /*by*/) {}
-  // A client that cannot follow a split has sent a request (X24).
-  virtual void OnOldClient(const std::string& /*address*/) {}
-  virtual bool HasSplit(ShardId /*shard*/) const { return false; }  // as far as the map knows
   virtual void Admin(AdminRequest request, Duration timeout,
                      std::function<void(AdminResponse)> done) = 0;
   virtual void Figures(std::function<void(const NodeFigures&)> done) = 0;

@@ -46,22 +46,15 @@ using rebalance::StatusWithLog;
 using rebalance::StorageReport;
 using rebalance::TransferAnswer;
 
-// A body of an earlier release, followed by a format level. That release rejects the longer form.
+// A body, followed by a format level.
 template <class Body>
 struct WithLevel {
   Body body;
-  FormatLevel level = 0;  // 0: the sender used the short form
+  FormatLevel level = 0;
   DECREE_FIELDS(body, level)
 };
-template <class Body>
-Result<WithLevel<Body>> DecodeWithLevel(std::string_view bytes) {
-  if (auto longer = Decode<WithLevel<Body>>(bytes)) return longer;
-  Result<Body> body = Decode<Body>(bytes);
-  if (!body) return body.error();
-  return WithLevel<Body>{*std::move(body), 0};
-}
 
-// The same, followed by what format level 5 adds to it.
+// The same, followed by what only a cluster with several founders needs.
 template <class Body, class Extension>
 struct Extended {
   Body body;
@@ -72,10 +65,7 @@ struct Extended {
 template <class Message>
 Result<Message> DecodeExtended(const RpcResponse& response) {
   if (response.code != Errc::kOk) return response.code;
-  if (auto longer = Decode<Message>(response.body)) return longer;
-  auto body = Decode<decltype(Message::body)>(response.body);
-  if (!body) return body.error();
-  return Message{*std::move(body)};
+  return Decode<Message>(response.body);
 }
 
 // kRaiseFormat -> the newest FormatLevel that the node supports. With neither field it only asks.
@@ -85,8 +75,8 @@ struct RaiseFormat {
   DECREE_FIELDS(directories, cluster)
 };
 
-// kJoin -> JoinAnswer; at the placement leader (others answer kNotLeader with a hint). A request
-// with the newest level that the node supports gets an answer with the cluster's level.
+// kJoin -> JoinAnswer; at the placement leader (others answer kNotLeader with a hint). The request
+// has the newest level that the node supports, and the answer has the cluster's level.
 struct JoinRequest {
   rebalance::NodeRecord node;  // id 0: new
   ClusterId cluster;           // 0: new; else must match
@@ -108,8 +98,8 @@ struct SearchCall {
   DECREE_FIELDS(address, map)
 };
 
-// kGather -> GatherAnswer; from nodes that have no cluster yet, too (gathering.h). A request
-// with any body gets an answer with the highest level at which the node would found a cluster.
+// kGather -> GatherAnswer; from nodes that have no cluster yet, too (gathering.h). The answer
+// has the highest level at which the node would found a cluster.
 struct GatherAnswer {
   ClusterId cluster;     // set: there is a cluster to join
   bool gathers = false;  // waits, as the asker does, for enough nodes to found one
@@ -117,12 +107,11 @@ struct GatherAnswer {
   std::string address;   // as it is advertised
   DECREE_FIELDS(cluster, gathers, token, address)
 };
-// Extended if the request is a format level of 5 or more, and the node would found at such a level.
+// Extended if the node gathers.
 using GatherResponse = Extended<GatherAnswer, rebalance::NodeRecord>;
 
-// kReportChanges -> ReportAnswer; in place of kReport from format level 2 on. Refused (kConflict)
-// if the receiver has neither the list `base` nor the list `id`. From level 3 on, the body is
-// a Level3Report.
+// kReportChanges -> ReportAnswer; the body is a WireReport. Refused (kConflict) if the receiver has
+// neither the list `base` nor the list `id`.
 struct ReportChanges {
   std::uint64_t id = 0;    // of the sender's list of replicas after these changes
   std::uint64_t base = 0;  // of the list before them; 0: the empty one
@@ -130,57 +119,58 @@ struct ReportChanges {
   std::vector<ReplicaKey> removed;
   DECREE_FIELDS(id, base, report, removed)
 };
-struct Level7Report {
+// Each section is the trailing field of the one before it, so an empty end is not sent.
+struct WarningSection {
   std::vector<rebalance::NodeWarning> warnings;
   Trailing<rebalance::BackupReport> backup = {};
-  bool operator==(const Level7Report&) const = default;
+  bool operator==(const WarningSection&) const = default;
   DECREE_FIELDS(warnings, backup)
 };
-struct ProfileReport {
+struct ProfileSection {
   rebalance::NodeProfile node;
-  Trailing<Level7Report> level7 = {};
-  bool operator==(const ProfileReport&) const = default;
-  DECREE_FIELDS(node, level7)
+  Trailing<WarningSection> next = {};
+  bool operator==(const ProfileSection&) const = default;
+  DECREE_FIELDS(node, next)
 };
-struct Level6Report {
+struct HealthSection {
   rebalance::HealthReport health;
-  Trailing<ProfileReport> profile = {};
-  bool operator==(const Level6Report&) const = default;
-  DECREE_FIELDS(health, profile)
+  Trailing<ProfileSection> next = {};
+  bool operator==(const HealthSection&) const = default;
+  DECREE_FIELDS(health, next)
 };
-struct Level5Report {
+struct VitalsSection {
   rebalance::NodeVitals node;
   std::vector<std::optional<rebalance::ReplicaVitals>> replicas;  // of those in `changes`
-  Trailing<Level6Report> level6 = {};
-  bool operator==(const Level5Report&) const = default;
-  DECREE_FIELDS(node, replicas, level6)
+  Trailing<HealthSection> next = {};
+  bool operator==(const VitalsSection&) const = default;
+  DECREE_FIELDS(node, replicas, next)
 };
-struct Level4Report {
+struct StorageSection {
   std::vector<LimitUsage> limits;
   std::vector<StorageReport> storage;  // of the replicas in `changes`
-  Trailing<Level5Report> level5 = {};
-  bool operator==(const Level4Report&) const = default;
-  DECREE_FIELDS(limits, storage, level5)
+  Trailing<VitalsSection> next = {};
+  bool operator==(const StorageSection&) const = default;
+  DECREE_FIELDS(limits, storage, next)
 };
-struct Level3Report {
+struct WireReport {
   ReportChanges changes;
   FormatLevel level = 0;  // that the sender uses
   NodeLatencies latencies;
   NodeSplitReport split = {};
   std::vector<SplitReport> replica_splits = {};  // of the replicas in `changes`
-  Trailing<Level4Report> level4 = {};
-  DECREE_FIELDS(changes, level, latencies, split, replica_splits, level4)
+  Trailing<StorageSection> next = {};
+  DECREE_FIELDS(changes, level, latencies, split, replica_splits, next)
 };
 struct ReportAnswer {
   std::optional<ShardMap> map;  // set if newer than the reporter's
   std::vector<NodeId> silent;   // have not reported for suspect_after: whom they lead may sleep
   std::uint64_t move_rate_bytes_per_s = 0;  // the setting; 0: no limit
-  // Only releases before 0.3.0 set or read these two.
+  // Unused, but part of protocol 7.
   bool moving = false;
   double move_share = 1;
   bool removed = false;                        // the reporter was removed from the cluster
   std::optional<rebalance::TokenList> tokens;  // set if newer than the reporter's
-  Trailing<bool> follower_reads = {};          // the reporter may hold read leases; from level 5
+  Trailing<bool> follower_reads = {};          // the reporter may hold read leases
   DECREE_FIELDS(map, silent, move_rate_bytes_per_s, moving, move_share, removed, tokens,
                 follower_reads)
 };
@@ -223,7 +213,7 @@ using decree::RelayedCall;  // the body of kRelay
 // kSnapshotClose -> empty; at every end of a fetch, after the rows are installed if it succeeded.
 struct SnapshotClose {
   std::uint64_t id = 0;
-  Trailing<ReplicaId> suspect = {};  // its files did not arrive whole, so it checks them; level 6
+  Trailing<ReplicaId> suspect = {};  // its files did not arrive whole, so it checks them
   DECREE_FIELDS(id, suspect)
 };
 

@@ -4,10 +4,12 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "consensus/messages.h"
+#include "kv/api/hello.h"
 #include "kv/api/rpc.h"
 #include "kv/base/executor.h"
 #include "kv/base/format_level.h"
@@ -32,6 +34,9 @@ class Transport {
   // The same to an address: before a node knows who lives there (join).
   virtual void CallAddress(Executor& on, const std::string& rpc_address, RpcRequest request,
                            RpcReply reply) = 0;
+  // What the process at the address said when a CallAddress last reached it, even if the connection
+  // then failed. Any thread.
+  virtual std::optional<Hello> LastHelloFrom(const std::string& /*rpc_address*/) { return {}; }
   // Tells a process of another cluster at the address that `node` lived there (founder_guard.h).
   // Links to members do so by themselves. Any thread.
   virtual void ClaimAddress(NodeId /*node*/, const std::string& /*rpc_address*/) {}

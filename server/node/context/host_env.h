@@ -60,9 +60,7 @@ class HostEnv {
   }
   DiskHealth& disk_health(const store::Disk& disk) { return state_.disk_health.at(&disk); }
   LocalShard* local_shard(ShardId shard) { return state_.local_shards.Find(shard); }  // or null
-  bool follower_reads() const {
-    return state_.follower_reads && config().consensus.leases && format_level() >= kFormatLevel5;
-  }
+  bool follower_reads() const { return state_.follower_reads && config().consensus.leases; }
   void OnClientRequest(Instant now, bool bulk) {
     state_.clients->OnRequest(now);
     if (!bulk) state_.non_bulk_clients.OnRequest(now);

@@ -14,7 +14,6 @@
 #include "server/node/common/disk_health.h"
 #include "server/node/common/move_gate.h"
 #include "server/node/common/node_config.h"
-#include "server/node/common/old_clients.h"
 #include "server/node/common/space_ledger.h"
 #include "server/node/common/transport.h"
 #include "server/node/context/local_shards.h"
@@ -44,7 +43,7 @@ struct NodeResources {
   std::atomic<std::uint32_t> node_id{0};
   std::atomic<bool> has_peers{false};
   std::atomic<std::uint64_t> map_version{0};
-  std::atomic<FormatLevel> format_level{kFirstFormatLevel};  // never above the cluster's
+  std::atomic<FormatLevel> format_level{kOldestLevel};  // what this node may write
   std::atomic<bool> follower_reads{false};  // as the placement leader says; false at a stop
 
   KeptLog kept_log;
@@ -58,7 +57,6 @@ struct NodeResources {
   std::map<const store::Disk*, DiskHealth> disk_health;  // likewise
   LocalShards local_shards;
   ReadSnapshotTable read_snapshots;
-  OldClients old_clients;
 
   ClusterId cluster() const { return ClusterId{cluster_id.load(std::memory_order_acquire)}; }
   NodeId node() const { return NodeId{node_id.load(std::memory_order_acquire)}; }

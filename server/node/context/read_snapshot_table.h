@@ -29,7 +29,7 @@ struct SnapshotLease {
   std::uint64_t ttl_ms = 0;
   bool for_backup = false;
   std::vector<NodeId> holders;
-  std::string id;  // travels in ReadSnapshotStep::ids; empty if release 0.6.0 took it
+  std::string id;  // travels in ReadSnapshotStep::ids
   DECREE_FIELDS(number, prefix, owner, ttl_ms, for_backup, holders)
 };
 

@@ -16,6 +16,7 @@ namespace {
 constexpr Duration kStopPoll = 10ms;
 constexpr Duration kStopFlushTimeout = 2s;  // beyond the grace, which a destructor does not give
 constexpr Duration kStopStallTimeout = 15s;
+constexpr Duration kFinalizeAtStartTimeout = 5s;
 
 // Longer election timeouts say that the network or the machines are slow.
 Duration PeerProbeTimeout(const NodeConfig& config) {
@@ -25,9 +26,6 @@ Duration PeerProbeTimeout(const NodeConfig& config) {
 PeerMonitor::Hooks PeerHooks(ControlContext& node) {
   const auto call = [&node](NodeId to, RpcRequest request, RpcReply reply) {
     if (node.stopping) return;
-    // Older releases have relayed only the control plane's calls for other nodes.
-    if (request.method == Method::kRelay && node.format_level < kFormatLevel6)
-      return reply({Errc::kUnavailable});
     node.control_worker().CallDirectly(to, Channel::kControl, std::move(request), std::move(reply));
   };
   const auto publish = [&node](const PeerHealthTable& peers) {
@@ -143,7 +141,8 @@ void Control::OnBooted(Result<BootResult> boot) {
   identity_ = boot->identity;
   node_->node_id = identity_.node.value;
   node_->cluster_id = identity_.cluster.value;
-  format_.Use(boot->format_level);
+  node_->created = boot->created;
+  format_.Use(boot->levels);
   node_->transport->SetIdentity(identity_.cluster, identity_.node);
   tokens_.Start(std::move(boot->tokens));
   backups_.Start(boot->created);
@@ -205,12 +204,22 @@ void Control::OnReplicasOpened() {
 
 // The next start takes a saved map for the proof that this node has served (boot.cc).
 void Control::ServeIfReady() {
-  if (!opened_ || !maps_.saved() || !ready_ || node_->stopping) return;
+  if (!opened_ || !maps_.saved() || !ready_ || node_->serving || node_->stopping) return;
   if (rebalance::IsProvisional(*maps_.map())) return;
   node_->serving = true;
   reporter_.Start();
   relief_.Start();
-  FinishStart({});
+  const NodeConfig& config = node_->config;
+  const auto is_old = [this](Worker&) -> std::size_t {
+    return node_->format_level < node_->config.newest_format_level ? 1 : 0;
+  };
+  if (!config.auto_finalize || node_->has_peers || node_->created ||
+      node_->format_level == config.newest_format_level) {
+    return FinishStart({});
+  }
+  // A program may use the features of its release as soon as the store is open.
+  AwaitZero(is_old, node_->control_executor().Now() + kFinalizeAtStartTimeout,
+            [this](std::size_t) { FinishStart({}); });
 }
 
 void Control::FinishStart(Status status) {
@@ -237,15 +246,8 @@ rebalance::PlacementChange Control::FirstDecree() {
   rebalance::Bootstrap bootstrap{identity_.cluster, std::max(identity_.shards, 1U),
                                  identity_.replicas,
                                  DescribeNode(*node_, catalogs_, identity_.node)};
-  const FormatLevel level = node_->format_level;
-  const bool splits = identity_.shards == 0 && level >= kFormatLevel3;
-  if (identity_.shards == 0 && !splits) {
-    node_->Log(LogLevel::kWarn,
-               "automatic shards need format level 3: run `decree upgrade finalize`, then turn the "
-               "setting split on");
-  }
-  if (level == kFirstFormatLevel) return bootstrap;
-  return rebalance::BootstrapAtLevel{std::move(bootstrap), level, {splits}};
+  return rebalance::BootstrapAtLevel{
+      std::move(bootstrap), node_->format_level, {/*split=*/identity_.shards == 0}};
 }
 
 void Control::ProposeBootstrap() {

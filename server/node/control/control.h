@@ -31,7 +31,6 @@ class Control {
   void OnClaimed(ClusterId by);
   NodeFigures Figures();
   void CheckReadiness(ReadinessScope scope, StrictReadiness::Done done);
-  void OnOldClient(std::string address) { reporter_.old_clients().Note(std::move(address)); }
   BackupMonitor& backups() { return backups_; }
 
  private:

@@ -55,7 +55,7 @@ void ControlDispatcher::HandleMethod(NodeId from, RpcRequest&& request, RpcReply
   } else if constexpr (kMethod == Method::kJoin) {
     to_.placement.HandleJoin(from, std::move(request), std::move(reply));
   } else if constexpr (kMethod == Method::kReport || kMethod == Method::kReportChanges) {
-    to_.placement.HandleReport(request, std::move(reply));
+    to_.placement.HandleReport(from, request, std::move(reply));
   } else if constexpr (kMethod == Method::kReadClock) {
     if (from) to_.peers.OnCalled();
     reply(to_.clocks.Answer(from));

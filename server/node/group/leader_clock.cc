@@ -11,10 +11,6 @@ namespace {
 // A shard can have a quorum while the cluster has none. It then resumes where it stopped.
 constexpr Duration kMaxWaitForClocks = 1s;
 
-bool CanStoreOffset(const ReplicaContext& context) {
-  return context.env().format_level() >= kFormatLevel2;
-}
-
 }  // namespace
 
 void LeaderClock::OnElected() {
@@ -32,14 +28,11 @@ bool LeaderClock::Start() {
   if (!inherited_) inherited_ = replica_.chosen();
   const store::MachineFacts& facts = machine_.facts();
   if (facts.applied < *inherited_) return false;
-  ClockReading cluster = ClusterTime();
+  const ClockReading cluster = ClusterTime();
   if (!clock_.anchored() && !cluster.final) {
     if (!waits_until_) waits_until_ = context_.Now() + kMaxWaitForClocks;
     if (context_.Now() < *waits_until_) return false;
     SOMETIMES(clock_resumed_without_agreement);
-    // An outage that is left out would count at the next restart, and expire newer keys early. So
-    // the clocks at hand have to do.
-    if (!CanStoreOffset(context_)) cluster.from_majority = true;
   }
   clock_.Lead(context_.Now(), cluster, facts.time_ms, facts.clock_offset_ms);
   logged_offset_ms_ = facts.clock_offset_ms;
@@ -67,7 +60,7 @@ bool LeaderClock::MustStoreOffset() {
 
 std::optional<std::int64_t> LeaderClock::NewOffset() const {
   DECREE_CHECK(started_);
-  if (!CanStoreOffset(context_) || clock_.offset_ms() == logged_offset_ms_) return std::nullopt;
+  if (clock_.offset_ms() == logged_offset_ms_) return std::nullopt;
   return clock_.offset_ms();
 }
 

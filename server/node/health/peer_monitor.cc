@@ -21,12 +21,6 @@ constexpr unsigned kMissesUntilUnreachable = 2;
 constexpr Duration kFailingUntilUnreachable = 2s;
 constexpr unsigned kAnswersUntilReachable = 3;
 
-// Release 0.1.0 refuses the call with one of the last two.
-bool IsProbeAnswer(const RpcResponse& response) {
-  return response.code == Errc::kOk || response.code == Errc::kInvalidArgument ||
-         response.code == Errc::kStaleMap;
-}
-
 }  // namespace
 
 void PeerMonitor::SetPeers(const std::vector<NodeId>& peers) {
@@ -42,7 +36,7 @@ void PeerMonitor::OnClockSample(NodeId peer, Instant sent, const RpcResponse& re
   Peer* const known = Find(peer);
   if (known == nullptr) return;
   const Instant now = executor_.Now();
-  const bool answered = IsProbeAnswer(response);
+  const bool answered = response.code == Errc::kOk;
   if (answered) known->answered_at = now;
   if (response.code == Errc::kOk) {
     first_answer_ = std::min(first_answer_, now);
@@ -123,7 +117,8 @@ void PeerMonitor::Probe(NodeId node) {
   hooks_.call(
       node, ProbeRequest(), [this, node, sent = executor_.Now()](const RpcResponse& response) {
         // A full queue is load, which a detour would only add to.
-        if (response.code != Errc::kBusy) return OnProbeEnded(node, sent, IsProbeAnswer(response));
+        if (response.code != Errc::kBusy)
+          return OnProbeEnded(node, sent, response.code == Errc::kOk);
         executor_.RunAt(executor_.Now() + kFailedProbeInterval, [this, node] { Probe(node); });
       });
 }

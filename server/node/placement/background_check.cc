@@ -118,7 +118,6 @@ void BackgroundCheck::RecordResults() {
     return stored == state.differences().end() ? result.second.empty()
                                                : stored->second == result.second;
   });
-  if (state.format_level() < kFormatLevel2) return;
   for (const auto& [shard, difference] : results_) {
     ++recording_;
     port_.Propose(rebalance::NoteComparison{shard, difference},

@@ -47,7 +47,7 @@ class BackgroundCheck {
   ShardChecks checks_;
   Scope scope_;  // of one leadership
   std::uint64_t comparisons_ = 0;
-  // Results that the placement state does not hold yet, or cannot at format level 1. Empty: equal.
+  // Results that the placement state does not hold yet. Empty: equal.
   std::map<ShardId, std::string> results_;
   std::size_t recording_ = 0;
   std::optional<ShardId> current_;

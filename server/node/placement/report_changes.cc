@@ -72,48 +72,40 @@ Result<NodeReport> ReportDecoder::Expand(ReportChanges changes) {
   return std::move(report);
 }
 
-Level3Report ToLevel3(const ReportChanges& changes, FormatLevel level) {
-  Level3Report report{changes, level, changes.report.latencies, changes.report.split};
+WireReport ToWire(const ReportChanges& changes, FormatLevel level) {
+  WireReport report{changes, level, changes.report.latencies, changes.report.split};
+  VitalsSection& vitals = *report.next->next;
   for (const ReplicaReport& replica : changes.report.replicas) {
     report.replica_splits.push_back(replica.split);
-    if (level >= kFormatLevel4) report.level4->storage.push_back(replica.storage);
-    if (level >= kFormatLevel5) report.level4->level5->replicas.push_back(replica.vitals);
+    report.next->storage.push_back(replica.storage);
+    vitals.replicas.push_back(replica.vitals);
   }
-  // The placement leader could not tell them from work that a split would spread.
-  for (ReplicaReport& replica : report.changes.report.replicas) {
-    if (level < kFormatLevel5 && replica.vitals)
-      replica.ops_per_s -= replica.vitals->direct_reads_per_s;
-  }
-  if (level >= kFormatLevel4) report.level4->limits = changes.report.limits;
-  if (level >= kFormatLevel5) report.level4->level5->node = changes.report.vitals;
-  if (level >= kFormatLevel6)
-    *report.level4->level5->level6 = {changes.report.health, {{changes.report.profile}}};
-  if (level >= kFormatLevel7) {
-    *report.level4->level5->level6->profile->level7 = {changes.report.warnings,
-                                                       {changes.report.backup}};
-  }
+  report.next->limits = changes.report.limits;
+  vitals.node = changes.report.vitals;
+  *vitals.next = {changes.report.health, {{changes.report.profile}}};
+  *vitals.next->next->next = {changes.report.warnings, {changes.report.backup}};
   return report;
 }
 
-ReportChanges FromLevel3(Level3Report report) {
+ReportChanges FromWire(WireReport report) {
   NodeReport& node = report.changes.report;
   node.latencies = std::move(report.latencies);
   node.split = std::move(report.split);
-  node.limits = std::move(report.level4->limits);
-  report.level4->storage.resize(node.replicas.size());
-  Level5Report& level5 = *report.level4->level5;
-  node.vitals = std::move(level5.node);
-  node.health = std::move(level5.level6->health);
-  node.profile = level5.level6->profile->node;
-  Level7Report& level7 = *level5.level6->profile->level7;
-  node.warnings = std::move(level7.warnings);
-  if (!DECREE_BUG(BACKUP_FLAG_DROPPED)) node.backup = *level7.backup;
-  level5.replicas.resize(node.replicas.size());
+  node.limits = std::move(report.next->limits);
+  report.next->storage.resize(node.replicas.size());
+  VitalsSection& vitals = *report.next->next;
+  node.vitals = std::move(vitals.node);
+  node.health = std::move(vitals.next->health);
+  node.profile = vitals.next->next->node;
+  WarningSection& last = *vitals.next->next->next;
+  node.warnings = std::move(last.warnings);
+  if (!DECREE_BUG(BACKUP_FLAG_DROPPED)) node.backup = *last.backup;
+  vitals.replicas.resize(node.replicas.size());
   report.replica_splits.resize(node.replicas.size());
   for (std::size_t i = 0; i < node.replicas.size(); ++i) {
     node.replicas[i].split = report.replica_splits[i];
-    node.replicas[i].storage = report.level4->storage[i];
-    node.replicas[i].vitals = level5.replicas[i];
+    node.replicas[i].storage = report.next->storage[i];
+    node.replicas[i].vitals = vitals.replicas[i];
   }
   return std::move(report.changes);
 }

@@ -42,8 +42,8 @@ class ReportDecoder {
 void MergeReplicas(std::vector<ReplicaReport>& list, const std::vector<ReplicaReport>& changed,
                    const std::vector<ReplicaKey>& removed);
 
-// Level3Report carries the fields that the forms of earlier levels have no room for.
-Level3Report ToLevel3(const ReportChanges& changes, FormatLevel level);
-ReportChanges FromLevel3(Level3Report report);
+// A NodeReport encodes only some of its fields. A WireReport carries the others beside it.
+WireReport ToWire(const ReportChanges& changes, FormatLevel level);
+ReportChanges FromWire(WireReport report);
 
 }  // namespace decree::node

@@ -19,13 +19,6 @@ bool Awaited(const CheckedReplica& replica) {
   return replica.digest.empty() && replica.gone.empty();
 }
 
-Result<StatusWithKeyCounts> DecodeCheckedStatus(const RpcResponse& response, bool with_counts) {
-  if (with_counts) return Decode<StatusWithKeyCounts>(response.body);
-  auto status = DecodeResponse<Method::kReplicaStatus>(response);
-  if (!status) return status.error();
-  return StatusWithKeyCounts{{}, *std::move(status)};
-}
-
 }  // namespace
 
 bool CheckedReplica::HasDigest() const {
@@ -146,9 +139,8 @@ void ShardCheck::Collect() {
 
 void ShardCheck::Ask(std::size_t index) {
   const ReplicaPlace& place = checked_.replicas[index].place;
-  const StatusRequest status{{checked_.shard, place.replica}};
-  RpcRequest request = MakeCall<Method::kReplicaStatus>(checked_.shard, kAttemptMs, status);
-  if (checked_.replicas[index].counts_keys) request.body = Encode(KeyCountRequest{status.key});
+  RpcRequest request{Method::kReplicaStatus, checked_.shard, kAttemptMs,
+                     Encode(KeyCountRequest{{checked_.shard, place.replica}})};
   port_->CallNode(place.node, std::move(request),
                   [self = shared_from_this(), index](const RpcResponse& response) {
                     self->OnStatus(index, response);
@@ -158,9 +150,7 @@ void ShardCheck::Ask(std::size_t index) {
 
 void ShardCheck::OnStatus(std::size_t index, const RpcResponse& response) {
   CheckedReplica& replica = checked_.replicas[index];
-  // The next round asks in the form that every release knows.
-  if (response.code == Errc::kInvalidArgument) replica.counts_keys = false;
-  const auto answer = DecodeCheckedStatus(response, replica.counts_keys);
+  const auto answer = Decode<StatusWithKeyCounts>(response.body);
   if (response.code != Errc::kOk || !answer) return;
   const rebalance::ReplicaStatus& status = answer->status;
   const auto& reading = status.comparing;

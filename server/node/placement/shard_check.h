@@ -24,7 +24,6 @@ struct CheckedReplica {
   std::optional<std::uint64_t> compared_bytes = {};
   Instant reading_until = {};
   std::optional<KeyCount> count = {};  // comes with the digest, if at all
-  bool counts_keys = true;             // false: its node runs a release before 0.7.0
 
   // A replica that lacked descriptors or memory has said nothing about its data.
   bool HasDigest() const;

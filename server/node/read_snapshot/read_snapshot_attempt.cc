@@ -82,10 +82,6 @@ void ReadSnapshotAttempt::Ask(NodeId node, const std::shared_ptr<Round>& round, 
                    next](const RpcResponse& response) {
     if (!done_) return;
     auto& [sent, answers] = *round;
-    if (response.code == Errc::kInvalidArgument && !sent.at(node).ids.empty()) {
-      sent.at(node).ids.clear();  // the node runs release 0.6.0
-      return Ask(node, round, next);
-    }
     const std::size_t expected = AnswersTo(sent.at(node));
     auto result = DecodeResponse<Method::kReadSnapshotStep>(response);
     if (response.code == Errc::kOk && result && result->answers.size() == expected) {

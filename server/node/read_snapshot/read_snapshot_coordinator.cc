@@ -28,9 +28,7 @@ SnapshotLease LeaseOf(const TakeReadSnapshot& request) {
 void ReadSnapshotCoordinator::Take(ReplicaHost& host, ViewPinner& pinner, TakeReadSnapshot request,
                                    Duration timeout, RpcReply reply) {
   const std::shared_ptr<const ShardRanges> ranges = worker_.router().ranges();
-  if (!ranges || worker_.format_level() < kFormatLevel6) {
-    return reply({Errc::kUnavailable, "this node has not reached format level 6 yet"});
-  }
+  if (!ranges) return reply({Errc::kUnavailable, "this node has no shard map yet"});
   const ShardId shard = host.key().shard;
   const bool has_tag = NamesOneShard(request.prefix);
   Status valid = CheckLimits(request);

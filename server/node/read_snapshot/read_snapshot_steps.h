@@ -1,6 +1,5 @@
 // The rounds in which nodes take a read snapshot of several shards. Each is one call of
-// kReadSnapshotStep per node (docs/internals/read-snapshots.md). Format level 6. Protocol 7 adds
-// kList and `ids`, which release 0.6.0 answers with kInvalidArgument.
+// kReadSnapshotStep per node (docs/internals/read-snapshots.md).
 #pragma once
 
 #include <cstdint>

@@ -118,7 +118,6 @@ void RepairController::Survey(const Members& members) {
     ++working;
     intact += peer.status->problem.empty() ? 1 : 0;
   }
-  reports_are_heard_ = members.hear_reports;
   has_successor_ = intact > 0;
   is_spare_ = 2 * intact > voters;
   is_replaceable_ = 2 * working > voters;
@@ -192,9 +191,6 @@ void RepairController::OnTransferFailed(const Error& error, bool open, Instant n
   ++failures_by_source_[source_.member.id];
   if (!source_.doubtful) NoteFailure(error, now);
   if (open) return source_.doubtful ? Wait() : Wait(kFirstRepairPause);
-  // The failure of its disk is then the only way to have the replica rebuilt elsewhere.
-  if (stuck_on_ != Errc::kOk && !reports_are_heard_)
-    return Enter(State::kEnded, {.kind = Kind::kFailDisk, .error = damage_});
   // The shard may have come to need this replica meanwhile.
   const bool reopens =
       failed_transfers_ % kTransfersWhileClosed == 0 || error == Errc::kNoSpace || source_.doubtful;

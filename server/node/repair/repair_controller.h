@@ -90,7 +90,6 @@ class RepairController {
   struct Members {
     bool self_votes = false;
     std::vector<Peer> others;
-    bool hear_reports = true;  // a report can ask to rebuild the replica elsewhere
   };
 
   // `damage` is kIo for a failed read. That may pass, so it counts only if it happens again.
@@ -146,10 +145,9 @@ class RepairController {
 
   // Of the last poll.
   unsigned polls_ = 0;
-  bool has_successor_ = false;   // an intact voter
-  bool is_spare_ = false;        // intact voters that keep up have a quorum without it
-  bool is_replaceable_ = false;  // the same, counting damaged voters that still work
-  bool reports_are_heard_ = true;
+  bool has_successor_ = false;         // an intact voter
+  bool is_spare_ = false;              // intact voters that keep up have a quorum without it
+  bool is_replaceable_ = false;        // the same, counting damaged voters that still work
   std::vector<Candidate> candidates_;  // the best first
   Slot applied_;                       // by the old rows, as of the poll before
 

@@ -159,7 +159,7 @@ RepairController::Local RepairService::Observe(const Repair& repair) {
 }
 
 RepairController::Members RepairService::MembersOf(ReplicaKey key) {
-  RepairController::Members members{.hear_reports = env_.format_level() >= kFormatLevel6};
+  RepairController::Members members;
   const std::shared_ptr<const ShardMap> map = env_.router().map();
   const ShardEntry* const shard = map ? map->Find(key.shard) : nullptr;
   if (shard == nullptr) return members;

@@ -1,5 +1,5 @@
 // Corrects a shard's numbers of keys and bytes after a split. The leader counts its own keys in one
-// view, and proposes the difference from the counters of that moment. Format level 4.
+// view, and proposes the difference from the counters of that moment.
 #pragma once
 
 #include <memory>

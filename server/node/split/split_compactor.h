@@ -1,5 +1,5 @@
 // Removes a replica's foreign rows after a split, by a compaction that involves no other replica.
-// Format level 4; docs/internals/splits.md has the rules.
+// docs/internals/splits.md has the rules.
 #pragma once
 
 #include <memory>

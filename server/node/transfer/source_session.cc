@@ -118,8 +118,7 @@ RpcRequest SourceSession::ReadRequest(SnapshotRead read, std::uint64_t timeout_m
 void SourceSession::ReportDamage(TransferActions& out) const {
   const SnapshotClose report{0, {member_.id}};
   out.emplace_back(transfer::Notify{
-      member_.node, MakeCall<Method::kSnapshotClose>(group(), kNotifyTimeoutMs, report),
-      kFormatLevel6});
+      member_.node, MakeCall<Method::kSnapshotClose>(group(), kNotifyTimeoutMs, report)});
 }
 
 void SourceSession::Close(TransferActions& out) const {

@@ -24,11 +24,10 @@ struct Read {
   RpcRequest request;
   std::uint64_t chunk = 0;
 };
-// Send a call and ignore its answer. Skip it while the cluster is below `min_level`.
+// Send a call and ignore its answer.
 struct Notify {
   NodeId to;
   RpcRequest request;
-  FormatLevel min_level = 0;
 };
 // OnChunkTimer.
 struct ChunkTimer {

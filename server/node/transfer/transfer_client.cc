@@ -66,7 +66,6 @@ class TransferClient::Driver : public std::enable_shared_from_this<Driver> {
   }
 
   void Do(transfer::Notify notify) {
-    if (env_.format_level() < notify.min_level) return;
     env_.Call(notify.to, Channel::kBulk, std::move(notify.request), [](const RpcResponse&) {});
   }
 

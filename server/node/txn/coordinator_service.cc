@@ -78,10 +78,8 @@ void CoordinatorService::Start(ReplicaHost& home, Duration timeout, PendingWrite
   Executor& executor = worker_.executor();
   const Instant now = executor.Now();
   const std::int64_t wall_ms = worker_.cluster_clock().Read(now, executor.WallNow()).middle();
-  txn::CoordinatorOptions options{shard, KeepMs(batch, timeout, worker_.config()), std::nullopt};
-  if (worker_.format_level() >= kFormatLevel3) {
-    options.first_value_limit = worker_.config().memory.batch_get_bytes;
-  }
+  const txn::CoordinatorOptions options{shard, KeepMs(batch, timeout, worker_.config()),
+                                        worker_.config().memory.batch_get_bytes};
   Transaction transaction{
       .coordinator = {*Decode<Command>(write.command.bytes()), *router.ranges(), options},
       .replies = {std::move(write.reply.callback)},

@@ -20,10 +20,11 @@ Status RaiseDisk(Catalog& catalog, const RaiseFormat& raise) {
 
 }  // namespace
 
-void FormatKeeper::Use(FormatLevel level) {
-  DECREE_CHECK(level >= node_.format_level);
-  node_.format_level = level;
-  node_.transport->RequireFormatLevel(level);
+void FormatKeeper::Use(NodeLevels levels) {
+  node_.format_level = std::max<FormatLevel>(node_.format_level, levels.cluster);
+  node_.directory_level = std::max(node_.directory_level, levels.directories);
+  DECREE_CHECK(node_.directory_level >= node_.format_level);
+  node_.transport->RequireFormatLevel(node_.directory_level);
 }
 
 void FormatKeeper::Handle(const RpcRequest& request, RpcReply reply) {
@@ -45,12 +46,14 @@ void FormatKeeper::Raise(const RaiseFormat& raise, std::function<void(const Stat
   if (level <= node_.format_level) return done({});
   catalogs_.WriteAll(
       working, [raise](Catalog& catalog) { return RaiseDisk(catalog, raise); },
-      [this, reached = raise.cluster, done = std::move(done)](const Catalogs::Outcomes& outcomes) {
+      [this, level, reached = raise.cluster,
+       done = std::move(done)](const Catalogs::Outcomes& outcomes) {
         for (const Catalogs::Outcome& outcome : outcomes) {
           if (!outcome.status) return done(outcome.status);
         }
-        if (reached <= node_.format_level) return done({});
-        Use(reached);
+        const bool rises = reached > node_.format_level;
+        Use({level, reached});
+        if (!rises) return done({});
         node_.Log(LogLevel::kInfo, "the cluster's format level is now " + std::to_string(reached));
         done({});
       });

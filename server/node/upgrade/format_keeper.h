@@ -7,6 +7,7 @@
 #include "server/node/common/node_rpc.h"
 #include "server/node/control/state/catalogs.h"
 #include "server/node/control/state/control_context.h"
+#include "server/node/upgrade/startup_raise.h"
 
 namespace decree::node {
 
@@ -14,8 +15,8 @@ class FormatKeeper {
  public:
   FormatKeeper(ControlContext& node, Catalogs& catalogs) : node_(node), catalogs_(catalogs) {}
 
-  // The cluster has reached `level`, and the disks have recorded it.
-  void Use(FormatLevel level);
+  // The disks have recorded these. Neither level falls.
+  void Use(NodeLevels levels);
   // Answers Method::kRaiseFormat, when the disks have recorded what it asks for.
   void Handle(const RpcRequest& request, RpcReply reply);
 

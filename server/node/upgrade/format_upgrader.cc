@@ -6,17 +6,16 @@
 
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
+#include "kv/base/mark.h"
 
 namespace decree::node {
 namespace {
 
 constexpr Duration kSupportPoll = 1s;
+constexpr Duration kAutoFinalizeTimeout = 30s;
 
 Result<FormatLevel> SupportedLevel(NodeId node, const RpcResponse& response) {
   if (response.code == Errc::kOk) return DecodeResponse<Method::kRaiseFormat>(response);
-  // Release 0.1.0 takes the call for a request to the placement group with an unknown method.
-  const bool unknown = response.code == Errc::kInvalidArgument || response.code == Errc::kStaleMap;
-  if (unknown) return kFirstFormatLevel;
   const std::string name = "node " + ToString(node);
   const std::string cause = Error(response.code, response.detail).ToString();
   if (!IsRetryable(response.code) && !MaybeApplied(response.code)) {
@@ -42,9 +41,57 @@ struct FormatUpgrader::Attempt {
   Done done;
 };
 
+// A sole member does not wait, because a program that embeds it may run for only a moment.
+void FormatUpgrader::Start(bool founded_now) {
+  RaisePlacement();
+  if (!founded_now && port_.state()->Members().size() == 1) FinalizeByItself();
+}
+
+void FormatUpgrader::Stop() {
+  support_.clear();
+  due_since_.reset();
+}
+
+// U4. Each node has raised itself at its start, or will, so none is asked.
+void FormatUpgrader::RaisePlacement() {
+  const rebalance::PlacementState& state = *port_.state();
+  if (state.format_level() >= kOldestLevel || raising_ || DECREE_BUG(PLACEMENT_NOT_RAISED)) return;
+  raising_ = true;
+  port_.Propose(rebalance::RaiseFormatLevel{kOldestLevel, state.Members()},
+                [this](const CommandResult&) { raising_ = false; });
+}
+
+// The wait leaves the operator time to notice that the last node does not work with the release.
+void FormatUpgrader::FinalizeIfDue() {
+  if (!UpgradeIsDue()) return due_since_.reset();
+  const Instant now = port_.executor().Now();
+  if (!due_since_) due_since_ = now;
+  if (now - *due_since_ < port_.config().finalize_after && !DECREE_BUG(FINALIZE_DOES_NOT_WAIT))
+    return;
+  due_since_.reset();
+  FinalizeByItself();
+}
+
+void FormatUpgrader::FinalizeByItself() {
+  if (!port_.config().auto_finalize || finalizing_) return;
+  if (port_.state()->format_level() >= port_.config().newest_format_level) return;
+  SOMETIMES(upgrade_finalized_by_itself);
+  finalizing_ = true;
+  Finalize(kAutoFinalizeTimeout, [this](const Result<FormatLevel>& level) {
+    finalizing_ = false;
+    if (level) return;
+    port_.Log(LogLevel::kWarn,
+              "failed to finalize the upgrade, and will try again: " + level.error().ToString());
+  });
+}
+
 void FormatUpgrader::OnReport(NodeId node, FormatLevel used) {
   const rebalance::PlacementState* state = port_.state();
   if (state == nullptr || state->Node(node) == nullptr) return;
+  if (node == port_.self()) {  // twice a second, without a timer of its own
+    RaisePlacement();
+    FinalizeIfDue();
+  }
   const FormatLevel level = state->format_level();
   if (used >= level && level >= port_.config().newest_format_level) return;
   const Instant now = port_.executor().Now();
@@ -109,7 +156,7 @@ void FormatUpgrader::Ask(NodeId node, RaiseFormat raise, Duration timeout, Done 
   port_.CallNode(node, MakeCall<Method::kRaiseFormat>(kPlacementShard, timeout_ms, raise),
                  [this, node, done = std::move(done)](const RpcResponse& response) {
                    const Result<FormatLevel> supported = SupportedLevel(node, response);
-                   support_[node].newest = supported ? *supported : kFirstFormatLevel;
+                   support_[node].newest = supported ? *supported : 0;
                    done(supported);
                  });
 }

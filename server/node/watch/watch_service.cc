@@ -78,7 +78,7 @@ bool WatchService::IsWatched() {
 
 // The empty prefix would gain nothing: all of the history is its own.
 void WatchService::NotePrefix(std::string_view prefix) {
-  if (prefix.empty() || context_.env().format_level() < kFormatLevel3) return;
+  if (prefix.empty()) return;
   if (prefixes_.size() >= kv_.quotas().prefixes.own) return;
   prefixes_.emplace(prefix.substr(0, store::kMaxWatchedPrefixBytes));
   prefix_due_ |= kv_.watched_prefixes().NeedsWatch(prefix, writes_.clock().Time());

@@ -44,7 +44,6 @@ KvShard::KvShard(HostEnv& env, ReplicaDriver& driver, RecoveredReplica recovered
       reads_(host(), kv, locks_, rows_, executor_, publisher_.state()),
       compactions_(context(), host(), host().rows(), kv, host().damage()),
       watches_(context(), host(), kv, host().leadership(), writes_, reads_),
-      sweeper_(context(), host(), host().replica(), host().rows(), kv, writes_),
       split_compactor_(context(), host(), host().replica(), host().rows(), kv),
       recounter_(context(), host(), host().replica(), host().rows(), kv, writes_, split_compactor_),
       pinner_(host(), kv, writes_, reads_, split_compactor_) {
@@ -74,7 +73,6 @@ void KvShard::OnTick() {
   recovery_.RunIfDue();
   locks_.RunIfDue();
   compactions_.RunIfDue(context().Now());
-  sweeper_.RunIfDue();
   recounter_.RunIfDue();
   if (ShouldHandOver()) host().HandOver();
   watches_.Serve();
@@ -106,7 +104,7 @@ void KvShard::Propose() {
 
 Instant KvShard::deadline() const {
   return std::min({watches_.deadline(), compactions_.deadline(), recovery_.deadline(),
-                   locks_.deadline(), sweeper_.deadline(), recounter_.deadline()});
+                   locks_.deadline(), recounter_.deadline()});
 }
 
 Instant KvShard::Reschedule() { return std::min(deadline(), writes_.ScheduleExpiry()); }

@@ -16,7 +16,6 @@
 #include "server/node/read_snapshot/view_pinner.h"
 #include "server/node/split/recounter.h"
 #include "server/node/split/split_compactor.h"
-#include "server/node/split/sweeper.h"
 #include "server/node/txn/lock_queue.h"
 #include "server/node/txn/transaction_recovery.h"
 #include "server/node/watch/watch_service.h"
@@ -97,7 +96,6 @@ class KvShard final : public ShardReplica {
   ReadQueue reads_;
   CompactionTrigger compactions_;
   WatchService watches_;
-  Sweeper sweeper_;
   SplitCompactor split_compactor_;
   Recounter recounter_;
   ViewPinner pinner_;

@@ -34,8 +34,7 @@ void MessageRouter::Receive(std::vector<consensus::Envelope>&& envelopes) {
 // X7: a parent addresses its twins like any learner, but they are stored under the child's id.
 void MessageRouter::PassToTwin(const consensus::Envelope& envelope) {
   const auto& ranges = worker_.router().ranges();
-  if (!ranges || envelope.shard == kPlacementShard || worker_.format_level() < kFormatLevel3)
-    return;
+  if (!ranges || envelope.shard == kPlacementShard) return;
   // Any id that a split of the shard can create, by worker.
   std::map<std::size_t, std::vector<ShardId>> children;
   for (std::uint32_t bit = ranges->roots(); bit < kMaxShards; bit *= 2) {

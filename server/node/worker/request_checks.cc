@@ -55,22 +55,6 @@ Status CheckHome(const CommandView& batch, ShardId shard, const ShardMap* map, D
                "shard " + ToString(shard) + " is not the home of a batch across shards");
 }
 
-Status CheckFormatLevel(const CommandView& command, FormatLevel level) {
-  if (command.kind == CommandKind::kWatch && !command.value.empty() && level < kFormatLevel3) {
-    return Error(Errc::kInvalidArgument, "watched prefixes need format level 3");
-  }
-  if (level >= kNewestFormatLevel) return {};
-  const bool implicit = IsImplicit(command.session.opened);
-  const FormatLevel required = implicit ? kFormatLevel5 : txn::RequiredLevel(command);
-  if (level >= required) return {};
-  // Its sender knows that the level has risen, and this node is about to be told.
-  if (implicit || command.kind == CommandKind::kTransactionStep) {
-    return Error(Errc::kUnavailable,
-                 "this node has not reached format level " + std::to_string(required) + " yet");
-  }
-  return txn::BelowRequiredLevel(required);
-}
-
 }  // namespace
 
 Status CheckRequest(const ReadRequest& read, ShardId shard, const ShardMap* map, Depth depth) {
@@ -100,14 +84,12 @@ Status CheckRequest(const txn::ReadBatch& read, ShardId shard, const ShardMap* m
   return status;
 }
 
-Status CheckRequest(const CommandView& command, ShardId shard, const ShardMap* map,
-                    FormatLevel level, Depth depth) {
+Status CheckRequest(const CommandView& command, ShardId shard, const ShardMap* map, Depth depth) {
   if (command.kind == CommandKind::kPlacement || command.kind == CommandKind::kSweep ||
       command.kind == CommandKind::kRecount) {
     return Error(Errc::kInvalidArgument);
   }
   Status status = CheckLimits(command);
-  if (status) status = CheckFormatLevel(command, level);
   if (status && command.kind != CommandKind::kTransactionStep &&
       std::ranges::any_of(command.ops, HasForgedSpan)) {
     return Error(Errc::kImpossible, "the range token was not made by a scan");

@@ -19,6 +19,6 @@ Status CheckRequest(const txn::ReadBatch& read, ShardId shard, const ShardMap* m
 // Also that the format level allows the command (F2). `shard` must be the home of a batch across
 // shards.
 Status CheckRequest(const CommandView& command, ShardId shard, const ShardMap* map,
-                    FormatLevel level, Depth depth = 0);
+                    Depth depth = 0);
 
 }  // namespace decree::node

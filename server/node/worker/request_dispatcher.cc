@@ -172,8 +172,8 @@ void RequestDispatcher::HandleWrite(RpcRequest&& request, WriteReply&& reply) {
   Result<EncodedCommand> command = EncodedCommand::Parse(std::move(request.body));
   if (!command) return reply.Send(Reject(Errc::kInvalidArgument, "malformed request body"));
   const CommandView& view = **command;
-  const Status check = CheckRequest(view, request.shard, worker_.router().map().get(),
-                                    worker_.format_level(), *request.depth);
+  const Status check =
+      CheckRequest(view, request.shard, worker_.router().map().get(), *request.depth);
   if (!Passes(check, reply.callback)) return;
   const bool crosses_shards = view.kind == CommandKind::kCrossShardBatch;
   const Duration timeout = TimeoutOf(request);
@@ -210,7 +210,7 @@ void RequestDispatcher::Handle(const RpcRequest& request, RpcReply&& reply) {
   } else if (auto body = DecodeRequest<kMethod>(request); !body) {
     if constexpr (kMethod == Method::kReplicaStatus) {
       const auto counts = Decode<KeyCountRequest>(request.body);
-      if (counts && counts->level == kFormatLevel7) {
+      if (counts && counts->tag == kKeyCountTag) {
         return HandleKeyCounts(counts->key, std::move(reply));
       }
     }

@@ -24,13 +24,11 @@ constexpr std::size_t kMaxHintedRangeRows = 4 * kMaxRangeKeys;
 // remember in order to use it.
 std::size_t HintCollector::Collect(WriteQueue& queue, std::size_t limit) {
   DECREE_CHECK(commands_.size() <= queue.waiting() && limit <= WriteQueue::kMaxBatchCommands);
-  const bool hints_ranges = context_.env().format_level() >= kFormatLevel5;
   while (commands_.size() < std::min(queue.waiting(), limit) && pending_reads_ < kMaxHintReads) {
     const PendingWrite& write = queue.WriteAt(commands_.size());
     const CommandView& command = *write.command;
-    const auto checks = std::ranges::count_if(command.ops, IsRange, &BatchOpView::kind);
-    if (checks == 0 || !hints_ranges) {
-      Add(command, std::vector<CheckedRange>(static_cast<std::size_t>(checks)));
+    if (std::ranges::none_of(command.ops, IsRange, &BatchOpView::kind)) {
+      Add(command, {});
     } else if (auto ranges = ranges_.TryRead(write)) {
       Add(command, *std::move(ranges));
     } else {

@@ -42,7 +42,7 @@ class HintCollector {
  private:
   struct Entry {
     Slot as_of;
-    std::vector<CheckedRange> ranges;  // one for each check; without rows below format level 5
+    std::vector<CheckedRange> ranges;  // one for each check
     std::size_t keys = 0;
     std::size_t pending_reads = 0;
     std::optional<Error> unreadable;  // one of its rows is damaged

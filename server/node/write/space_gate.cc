@@ -89,7 +89,7 @@ void SpaceGate::Write(ShardReplica& shard, PendingWrite&& write) {
   if (full_here && Now() < *settled_at) {
     return write.reply.Send(GateResponse(host, node, Errc::kBusy, std::move(detail)));
   }
-  // A placement leader of release 0.1.0 names no full disks. Leadership would go round in circles.
+  // Until the placement leader names this disk as full, leadership would come straight back.
   if (full_here && others.with_space >= others.majority && IsKnownFull(host.disk().incarnation())) {
     SOMETIMES(leadership_given_up_on_a_full_disk);
     host.GiveUpLeadership();

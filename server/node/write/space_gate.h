@@ -26,7 +26,7 @@ namespace decree::node {
 // False for deletes and for the commands that deletes and reads depend on.
 bool AddsData(const CommandView& command);
 
-// Travels in the `detail` of the answer to a report, which release 0.1.0 ignores. Empty while no
+// Travels in the `detail` of the answer to a report. Empty while no
 // disk is full.
 struct SpaceShortage {
   std::vector<Incarnation> full_disks;

@@ -16,7 +16,7 @@ constexpr WallMs kFloorStepEveryMs = 250;
 // A batch of an earlier ballot may still be chosen, and knows nothing of this ballot's promises. So
 // each ballot has its own id. It is random because a restored disk may repeat a ballot.
 void WatchClock::WantLease() {
-  if (WantsLease() || context_.env().format_level() < kFormatLevel5) return;
+  if (WantsLease()) return;
   ballot_ = replica_.promised();
   stamp_.leader = context_.env().executor().RandomWord() | 1;
 }

@@ -21,7 +21,7 @@ class WatchClock {
              const store::KvMachine& kv, LeaderClock& clock)
       : context_(context), replica_(replica), kv_(kv), clock_(clock) {}
 
-  // From format level 5 on, this leader's further batches take the lease.
+  // This leader's further batches take the lease.
   void WantLease();
   // It wants the lease, and none of those batches has been applied yet.
   bool AwaitsLease() const;

@@ -90,35 +90,31 @@ bool WritePipeline::CheckStall() {
 
 bool WritePipeline::ProposeBatch() {
   if (hold_ == WriteHold::kAll || !proposer_.IsReady()) return false;
-  const bool with_hints =
-      context_.env().format_level() >= kFormatLevel2 || DECREE_BUG(HINTS_SENT_AT_LEVEL_1);
   const std::size_t limit = proposer_.BatchLimit();
   const bool for_writes = proposer_.HasWaiting();  // Collect may take them all out
-  const std::size_t ready =
-      with_hints ? std::min(hints_.Collect(proposer_.queue(), limit), limit) : limit;
+  const std::size_t ready = std::min(hints_.Collect(proposer_.queue(), limit), limit);
   if ((ready == 0 && for_writes) || !proposer_.HasFreeSlot() || !HasMemoryForBatch()) return false;
-  const std::optional<std::size_t> proposed =
-      proposer_.Propose(ready, [this, with_hints](std::size_t commands, WallMs time_ms) {
-        return HeaderOf(commands, time_ms, with_hints);
-      });
-  if (proposed && with_hints) hints_.Pop(*proposed);
+  const std::optional<std::size_t> proposed = proposer_.Propose(
+      ready, [this](std::size_t commands, WallMs time_ms) { return HeaderOf(commands, time_ms); });
+  if (proposed) hints_.Pop(*proposed);
   return proposed.has_value();
 }
 
-std::optional<PayloadHeader> WritePipeline::HeaderOf(std::size_t commands, WallMs time_ms,
-                                                     bool with_hints) {
-  const std::optional<std::int64_t> offset = clock().NewOffset();
-  if (!with_hints && !offset) return std::nullopt;
-  PayloadHeader header = with_hints ? hints_.Header(commands, time_ms) : PayloadHeader();
-  header.clock_offset_ms = offset;
-  header.hashed =
-      context_.env().format_level() >= kFormatLevel3 || DECREE_BUG(HASH_BEGUN_AT_LEVEL_2);
+// U5: a shard that has split before it knew its limits would have to sweep its foreign rows. Any
+// batch gives it limits, and leaves those rows to compaction, so an idle leader proposes one.
+WallMs WritePipeline::IdleBatchTime() const {
+  constexpr WallMs kOverdue = 1;
+  if (!proposer_.IsIdle()) return 0;
+  const bool sweeps = kv_.facts().split.sweep_from && !kv_.facts().limits;
+  return sweeps && !DECREE_BUG(IDLE_SWEEP_NOT_ENDED) ? kOverdue : kv_.NextExpiry();
+}
+
+PayloadHeader WritePipeline::HeaderOf(std::size_t commands, WallMs time_ms) {
+  PayloadHeader header = hints_.Header(commands, time_ms);
+  header.clock_offset_ms = clock().NewOffset();
   header.watch = watch_clock_.Stamp(time_ms);
-  if (header.hashed && context_.env().format_level() >= kFormatLevel4 && !kv_.facts().limits) {
-    *header.root_depth = context_.env().root_depth();
-  }
-  header.level_5 = header.hashed && context_.env().format_level() >= kFormatLevel5;
-  header.level_6 = header.level_5 && context_.env().format_level() >= kFormatLevel6;
+  if (!kv_.facts().limits) *header.root_depth = context_.env().root_depth();
+  header.hashed = header.level_5 = header.level_6 = true;
   if (kv_.HasExpiredKeys(time_ms)) {
     std::size_t expiring = 0;
     for (std::size_t i = 0; i < commands; ++i)

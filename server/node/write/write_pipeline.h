@@ -43,14 +43,14 @@ class WritePipeline {
   WatchClock& watch_clock() { return watch_clock_; }
   // Keys and sessions expire when an applied batch carries a later time. The first returns when the
   // second should be asked, and the second whether a batch is due even without a write.
-  Instant ScheduleExpiry() { return proposer_.ScheduleTime(IdleExpiry(), purges_.next_at()); }
-  bool IsExpiryDue() { return proposer_.IsTimeDue(IdleExpiry()); }
+  Instant ScheduleExpiry() { return proposer_.ScheduleTime(IdleBatchTime(), purges_.next_at()); }
+  bool IsExpiryDue() { return proposer_.IsTimeDue(IdleBatchTime()); }
 
  private:
   bool RefusesPrepare(const PendingWrite& write) const;
-  std::optional<PayloadHeader> HeaderOf(std::size_t commands, WallMs time_ms, bool with_hints);
+  PayloadHeader HeaderOf(std::size_t commands, WallMs time_ms);
   bool HasMemoryForBatch();
-  WallMs IdleExpiry() const { return proposer_.IsIdle() ? kv_.NextExpiry() : 0; }
+  WallMs IdleBatchTime() const;  // after which an idle leader proposes an empty batch; 0: never
 
   ReplicaHost& host_;
   const ReplicaContext& context_;

@@ -72,8 +72,6 @@ TEST_F(LentFilesTest, WhatAFollowerHasYetToApplyIsNoReasonToRefuse) {
   const auto waits = [&] {
     return follower.host->replica().chosen() > follower.host->facts().applied;
   };
-  // Without hints, applying a new key waits for the disk.
-  cluster_.NodeOf(*cluster_.Leader()).SetFormatLevel(kFirstFormatLevel);
   follower.cold = true;
   for (const bool backup : {true, false}) {
     cluster_.executor().RunFor(1s);

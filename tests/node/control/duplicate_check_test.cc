@@ -44,8 +44,8 @@ TEST_F(DuplicateCheckTest, RefusesACopyAndLeavesTheOriginalAlone) {
   EXPECT_EQ(ReplicasOn(3), before);
 }
 
-TEST_F(DuplicateCheckTest, RefusesACopyWithoutAPlacementMajorityAtLevel1) {
-  Form(3, kFirstFormatLevel);
+TEST_F(DuplicateCheckTest, RefusesACopyWithoutAPlacementMajority) {
+  Form(3);
   N(1).Kill();
   N(2).Kill();
   ExpectRefused(CopyOf(3, Snapshot(3)), "at n3");

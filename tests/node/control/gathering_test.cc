@@ -71,15 +71,6 @@ TEST_F(FoundersTest, TheSecondOfTwoNodesGetsLearners) {
   EXPECT_EQ(Replicas(*nodes_[1]), 5U);
 }
 
-TEST_F(FoundersTest, AnEarlierFormatLevelStartsWithOneReplicaAndWarns) {
-  Prepare(3);
-  nodes_[2]->config.format_level = kFormatLevel4;
-  ASSERT_TRUE(Serve(nodes_));
-  EXPECT_THAT(nodes_[0]->log, Contains(HasSubstr("every shard starts with one replica")));
-  for (WorldNode* node : nodes_) EXPECT_EQ(node->disk(0).format_level(), kFormatLevel4);
-  ExpectFullyReplicated();
-}
-
 TEST_F(FoundersTest, AGatheringEndsAtTheJoinTimeoutAndCanBeRepeated) {
   Prepare(4);
   nodes_[0]->Start();

@@ -50,9 +50,8 @@ TEST_F(RestoreGuardTest, ASnapshotThatMayOverwriteAcknowledgedWritesIsLogged) {
 }
 
 TEST_F(RestoreGuardTest, DetectsASnapshotFromBeforeTheUpgrade) {
-  Form(3, kFirstFormatLevel);
+  Form(3, kOldestLevel);
   Write(1, "k", "v");
-  EXPECT_TRUE(Catalog(N(3).disk(0)).LoadHistory()->runs.empty()) << "level 1 stores nothing";
   const DiskSnapshot snapshot = Snapshot(3);
   const std::set<ReplicaKey> old = ReplicasOn(3);
   ASSERT_EQ(world_.Admin(N(1), "POST", "upgrade:finalize").status, 200u);

@@ -95,7 +95,6 @@ TEST_F(BackgroundCheckTest, DifferentSizesAtOneSlotAreComparedAtOnce) {
 }
 
 TEST_F(BackgroundCheckTest, ADifferenceOutlivesTheLeaderUntilAllReplicasAgree) {
-  Apply(rebalance::RaiseFormatLevel{kFormatLevel2, state()->Members()});
   corrupted.insert(ReplicaId{2});
   Pass(2min);
   check_.Stop();
@@ -121,7 +120,6 @@ TEST_F(BackgroundCheckTest, DamageIsAnAlarmButALackOfDescriptorsIsNot) {
 TEST_F(BackgroundCheckTest, AMismatchReplacesAnOlderAlarmAndEndsOnlyWhenAllAreCounted) {
   const auto stored = [&] { return state()->differences().at(ShardId{0}); };
   options_.compare_every = 1min;
-  Apply(rebalance::RaiseFormatLevel{kFormatLevel2, state()->Members()});
   Apply(rebalance::NoteComparison{ShardId{0}, "the replicas differ at slot 3"});
   lost_rows.insert(ReplicaId{2});
   Pass(2min);

@@ -25,23 +25,18 @@ TEST(ReportChangesTest, OnlyWhatChangedIsSent) {
   EXPECT_EQ(changes.removed, (std::vector<ReplicaKey>{{ShardId{2}, ReplicaId{1}}}));
 }
 
-TEST(ReportChangesTest, WarningsAreSentFromLevel7) {
+TEST(ReportChangesTest, WarningsAreSent) {
   ReportChanges changes;
-  const std::string without = Encode(ToLevel3(changes, kFormatLevel6));
   changes.report.warnings = {{"snapshot_limit", "count", "too many"}};
-  EXPECT_EQ(Encode(ToLevel3(changes, kFormatLevel6)), without);
-  const std::string bytes = Encode(ToLevel3(changes, kFormatLevel7));
-  EXPECT_EQ(FromLevel3(Decode<Level3Report>(bytes).value()).report.warnings,
-            changes.report.warnings);
+  const std::string bytes = Encode(ToWire(changes, kOldestLevel));
+  EXPECT_EQ(FromWire(Decode<WireReport>(bytes).value()).report.warnings, changes.report.warnings);
 }
 
-TEST(ReportChangesTest, BackupFlagsAreSentFromLevel7) {
+TEST(ReportChangesTest, BackupFlagsAreSent) {
   ReportChanges changes;
-  const std::string without = Encode(ToLevel3(changes, kFormatLevel6));
   changes.report.backup = {.scheduled = true, .awaits_restore = true};
-  EXPECT_EQ(Encode(ToLevel3(changes, kFormatLevel6)), without);
-  const std::string bytes = Encode(ToLevel3(changes, kFormatLevel7));
-  EXPECT_EQ(FromLevel3(Decode<Level3Report>(bytes).value()).report.backup, changes.report.backup);
+  const std::string bytes = Encode(ToWire(changes, kOldestLevel));
+  EXPECT_EQ(FromWire(Decode<WireReport>(bytes).value()).report.backup, changes.report.backup);
 }
 
 TEST(ReportChangesTest, LostAndRepeatedReportsNeverGiveAWrongList) {

@@ -14,8 +14,6 @@ class ColdRowsTest : public ::testing::Test {
   using Answer = std::shared_ptr<std::optional<RpcResponse>>;
 
   ColdRowsTest() {
-    // No hints, so that apply has to read. HintCollectorTest covers the other way.
-    for (auto& [id, node] : cluster_.nodes()) node->SetFormatLevel(kFirstFormatLevel);
     cluster_.OpenVoters(3);
     Verdict(cluster_.Put("a", "1"));
     Verdict(cluster_.Put("b", "2"));

@@ -57,8 +57,7 @@ class RepairControllerTest : public testing::Test {
       event += ToString(peer.status->applied) + (peer.status->problem.empty() ? "" : " troubled");
       event += peer.relayed ? " relayed" : "";
     }
-    Record(event + Self(),
-           controller_->OnPolled({true, std::move(peers), hear_reports_}, local_, now_));
+    Record(event + Self(), controller_->OnPolled({true, std::move(peers)}, local_, now_));
   }
   void LogRead(const Result<Slot>& lowest) {
     Record("log leads on from " + Text(lowest), controller_->OnLogRead(lowest));
@@ -71,7 +70,6 @@ class RepairControllerTest : public testing::Test {
   RepairController::Local local_ =
       RepairController::OpenReplica{.applied = Slot{100}, .trimmed = Slot{50}};
   Instant now_;
-  bool hear_reports_ = true;
 
  private:
   static std::string Text(const Result<Slot>& slot) {
@@ -193,9 +191,6 @@ TEST_F(RepairControllerTest, ARepairThatKeepsFailingAsksToBeReplaced) {
   Transferred(Errc::kUnavailable);
   Poll({Voter(2, 100), Voter(3, 100)});
   now_ = now_ + 30s;
-  Transferred(Errc::kUnavailable);
-  hear_reports_ = false;
-  Poll({Voter(2, 100), Voter(3, 100)});
   Transferred(Errc::kUnavailable);
 }
 

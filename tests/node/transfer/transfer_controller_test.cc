@@ -171,7 +171,7 @@ class TransferControllerTest : public testing::Test {
     } else if (const auto id = Decode<SnapshotClose>(call.request.body).value().id; id != 0) {
       trace_ << "close " << id;
     } else {
-      trace_ << "from level " << std::to_string(call.min_level) << ", report damage";
+      trace_ << "report damage";
     }
     trace_ << " at node " << call.to.value;
   }

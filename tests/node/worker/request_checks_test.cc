@@ -16,8 +16,8 @@ class RequestChecksTest : public testing::Test {
     while (map_.Locate(key) != ShardId{shard}) key += 'k';
     return {kind, key, {}, {}, 0};
   }
-  Errc Check(const Command& command, std::uint32_t shard, FormatLevel level = kFormatLevel2) const {
-    const Status status = CheckRequest(ViewOf(command), ShardId{shard}, &map_, level);
+  Errc Check(const Command& command, std::uint32_t shard) const {
+    const Status status = CheckRequest(ViewOf(command), ShardId{shard}, &map_);
     return status ? Errc::kOk : status.error().code();
   }
 
@@ -28,22 +28,11 @@ TEST_F(RequestChecksTest, ABatchAcrossShardsMustReachItsHome) {
   Command batch{.kind = CommandKind::kCrossShardBatch, .ops = {OpIn(2), OpIn(0)}};
   EXPECT_EQ(Check(batch, 2), Errc::kOk);
   EXPECT_EQ(Check(batch, 0), Errc::kInvalidArgument);
-  EXPECT_EQ(CheckRequest(ViewOf(batch), ShardId{2}, nullptr, kFormatLevel2).error(),
-            Errc::kUnavailable);
+  EXPECT_EQ(CheckRequest(ViewOf(batch), ShardId{2}, nullptr).error(), Errc::kUnavailable);
   batch.kind = CommandKind::kBatch;
   EXPECT_EQ(Check(batch, 2), Errc::kInvalidArgument);
   EXPECT_EQ(Check({.kind = CommandKind::kCrossShardBatch, .ops = {OpIn(2)}}, 2),
             Errc::kInvalidArgument);
-}
-
-TEST_F(RequestChecksTest, Level1TakesNothingThatTheFirstReleaseCannotDecode) {
-  EXPECT_EQ(Check({.kind = CommandKind::kBatch, .ops = {OpIn(1)}}, 1, 1), Errc::kOk);
-  EXPECT_EQ(Check({.kind = CommandKind::kBatch, .ops = {OpIn(1, BatchOpKind::kGet)}}, 1, 1),
-            Errc::kImpossible);
-  EXPECT_EQ(Check({.kind = CommandKind::kCrossShardBatch, .ops = {OpIn(1), OpIn(0)}}, 1, 1),
-            Errc::kImpossible);
-  EXPECT_EQ(Check(txn::FenceCommand({1, 1}), 1, 1), Errc::kImpossible);
-  EXPECT_EQ(Check(txn::StepCommand(txn::Query{}), 1, 1), Errc::kUnavailable);
 }
 
 TEST_F(RequestChecksTest, AReadBatchHasOnlyReadsOfItsShard) {

@@ -38,12 +38,6 @@ TEST_F(HintCollectorTest, FollowersApplyWithoutReading) {
   EXPECT_TRUE(FollowerKeepsUp());
 }
 
-TEST_F(HintCollectorTest, AtTheFirstFormatLevelEveryReplicaReads) {
-  cluster_.NodeOf(*leader_).SetFormatLevel(kFirstFormatLevel);
-  EXPECT_TRUE(Verdict(cluster_.Put("a", "1")).created);
-  EXPECT_FALSE(FollowerKeepsUp());
-}
-
 TEST_F(HintCollectorTest, WritesKeepTheirOrderAndSeeEachOther) {
   constexpr std::size_t kWrites = 300;
   for (std::size_t i = 0; i < kWrites; ++i) Put("k" + std::to_string(i % 100));

@@ -138,13 +138,5 @@ TEST_F(RangeReaderTest, AReplayReadsNothing) {
   ExpectEqualReplicas();
 }
 
-TEST_F(RangeReaderTest, AtLevel4EveryReplicaReads) {
-  cluster_.NodeOf(*leader_).SetFormatLevel(kFormatLevel4);
-  Commit(Fill());
-  ExpectAnswers({Errc::kOk});
-  RunFor(2s);
-  EXPECT_LT(cluster_.Follower().host->facts().applied, leader_->host().facts().applied);
-}
-
 }  // namespace
 }  // namespace decree::node

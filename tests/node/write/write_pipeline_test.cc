@@ -14,10 +14,9 @@ namespace {
 
 using BatchSizes = std::vector<std::size_t>;
 
-class WritePipelineTest : public ::testing::TestWithParam<FormatLevel> {
+class WritePipelineTest : public ::testing::Test {
  protected:
   WritePipelineTest() : cluster_(3) {
-    for (auto& [id, node] : cluster_.nodes()) node->SetFormatLevel(GetParam());
     cluster_.OpenVoters(3);
     leader_ = cluster_.AwaitLeader();
     EXPECT_EQ(cluster_.Put("first", "v").code, Errc::kOk);
@@ -55,18 +54,17 @@ class WritePipelineTest : public ::testing::TestWithParam<FormatLevel> {
   std::size_t answers_ = 0;
 };
 
-TEST_P(WritePipelineTest, ASmallBurstIsOneBatch) { EXPECT_EQ(Burst(128), BatchSizes{128}); }
+TEST_F(WritePipelineTest, ASmallBurstIsOneBatch) { EXPECT_EQ(Burst(128), BatchSizes{128}); }
 
-TEST_P(WritePipelineTest, ALargeBurstFillsThePipelineOneMessageAtATime) {
+TEST_F(WritePipelineTest, ALargeBurstFillsThePipelineOneMessageAtATime) {
   EXPECT_EQ(Burst(1000), (BatchSizes{250, 250, 250, 250}));
 }
 
-TEST_P(WritePipelineTest, NoBatchExceedsTheLimit) {
+TEST_F(WritePipelineTest, NoBatchExceedsTheLimit) {
   EXPECT_EQ(Burst(4200), (BatchSizes{1024, 1024, 1024, 1024, 104}));
 }
 
-TEST_P(WritePipelineTest, ATouchCountsWithTheValueThatItWritesAgain) {
-  if (GetParam() < kFormatLevel2) return;
+TEST_F(WritePipelineTest, ATouchCountsWithTheValueThatItWritesAgain) {
   ASSERT_EQ(cluster_.Put("large", std::string(400'000, 'v')).code, Errc::kOk);
   const Slot before = leader_->host().facts().applied;
   Command touch;
@@ -76,10 +74,6 @@ TEST_P(WritePipelineTest, ATouchCountsWithTheValueThatItWritesAgain) {
   ASSERT_TRUE(cluster_.executor().RunUntil([&] { return answers_ == 6; }));
   EXPECT_EQ(leader_->host().facts().applied.value - before.value, 3U);
 }
-
-INSTANTIATE_TEST_SUITE_P(Levels, WritePipelineTest,
-                         testing::Values(kFirstFormatLevel, kFormatLevel2, kFormatLevel3,
-                                         kFormatLevel4));
 
 }  // namespace
 }  // namespace decree::node

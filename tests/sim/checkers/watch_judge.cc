@@ -65,7 +65,7 @@ std::string WatchJudge::Owed(const Reader& reader) const {
 // A write from before the watch began may be missing from the values only if its event follows.
 void WatchJudge::Synced(Reader& reader) {
   if (!reader.syncing) return world_.Fail("the watch of " + reader.name + " was synced twice");
-  reader.syncing = reader.resumed = false;
+  reader.syncing = false;
   for (const auto& [shard, writes] : writes_) {
     std::uint64_t& told = reader.told[shard];
     std::map<std::string, std::uint64_t> missing;  // the first such write of each key
@@ -107,8 +107,7 @@ void WatchJudge::Took(Reader& reader, const WatchItem& item) {
     }
     return;
   }
-  if (!reader.resumed &&
-      item.version <= std::max(reader.InitialVersionOf(item.key), reader.replaced[shard])) {
+  if (item.version <= std::max(reader.InitialVersionOf(item.key), reader.replaced[shard])) {
     world_.Fail(who + " went back behind the initial value of " + item.key);
   }
   if (item.version <= reader.told[shard]) return;  // again

@@ -4,8 +4,7 @@
 // No result tells of keys that expire. But one that is put where there is none was deleted before.
 //
 // Initial values stand in for the writes up to their versions. Any write that they do not reflect
-// is owed, however early it was. From format level 5 on, no event is older than they are, not even
-// after a resume.
+// is owed, however early it was. No event is older than they are, not even after a resume.
 #pragma once
 
 #include <cstdint>
@@ -30,7 +29,6 @@ class WatchJudge {
     bool exact = false;                     // the prefix is a key
     bool initial = false;                   // it asks for initial values
     bool syncing = false;                   // they are arriving
-    bool resumed = false;                   // since then, below format level 5
     std::map<std::string, std::uint64_t> initial_versions = {};
     std::map<ShardId, std::uint64_t> replaced = {};  // by the initial values: versions up to these
     // For keys that the values lack and that have had no event since: the write that explains it.

@@ -39,6 +39,8 @@ Machine& Cluster::Add(MachineId expected) {
   machine.mixed_leases = options_.mixed_leases;
   machine.old_release = options_.old_release;
   machine.config.format_level = options_.format_level;
+  machine.config.auto_finalize = options_.finalize_after.has_value();
+  machine.config.finalize_after = options_.finalize_after.value_or(Duration());
   machine.config.flush_bytes = options_.flush_bytes;
   machine.config.kept_log_bytes = options_.kept_log_bytes;
   machine.config.log_archive_bytes = options_.log_archive_bytes;

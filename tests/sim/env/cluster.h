@@ -50,6 +50,8 @@ struct ClusterOptions {
   consensus::Options consensus;
   bool mixed_leases = false;  // on or off at each machine, for one life
   FormatLevel format_level = kNewestFormatLevel;  // at which the cluster is founded
+  // With a value, the cluster finalizes by itself after so long, and no operator does.
+  std::optional<Duration> finalize_after = {};
   double old_release = 0;                         // as in MachineOptions
 };
 

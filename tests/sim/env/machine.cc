@@ -27,32 +27,12 @@ void MachineWatch::Stepped(ReplicaKey key, const consensus::Replica& replica,
                                   lent ? clock_.WorldTime(*lent) : 0);
 }
 
-namespace {
-
-FormatLevel LevelNeededBy(const consensus::Decree& decree) {
-  const DecodedPayload payload(decree.payload);
-  if (payload.header() && payload.header()->level_6) return kFormatLevel6;
-  if (payload.header() && payload.header()->level_5) return kFormatLevel5;
-  if (payload.header()) return payload.header()->hashed ? kFormatLevel3 : kFormatLevel2;
-  const auto of_level_2 = [](const CommandView& command) {
-    return txn::RequiredLevel(command) > kFirstFormatLevel;
-  };
-  const bool newer = decree.kind == consensus::DecreeKind::kCommandBatch && payload.batch() &&
-                     std::ranges::any_of(payload.batch()->commands, of_level_2);
-  return newer ? kFormatLevel2 : kFirstFormatLevel;
-}
-
-}  // namespace
-
 // F2: a node never meets what its release could not read.
 void MachineWatch::Applied(ReplicaKey key, const node::AppliedRun& run) {
   checker_.Applied(key, run);
   if (supported_ == kNewestFormatLevel) return;
   const auto* placement = dynamic_cast<const node::PlacementMachine*>(&run.machine);
-  FormatLevel met = placement != nullptr ? placement->state().format_level() : kFirstFormatLevel;
-  for (const consensus::ChosenDecree& chosen : run.decrees) {
-    met = std::max(met, LevelNeededBy(chosen.decree));
-  }
+  const FormatLevel met = placement != nullptr ? placement->state().format_level() : kOldestLevel;
   if (met <= supported_) return;
   world_.Fail("replica " + ToString(key) + " of an old release met format level " +
               std::to_string(met));

@@ -252,16 +252,13 @@ ClusterOptions WithMixedLeases(ClusterOptions options, std::uint64_t seed) {
   return options;
 }
 
-// Some clusters start at an earlier format level, with nodes of its release and of the newest.
+// Some clusters start at the previous format level, with nodes of its release and of the newest.
 ClusterOptions WithUpgrade(ClusterOptions options, std::uint64_t seed) {
   Random random(seed ^ 0x75706772616465);
-  const bool recent = random.Chance(0.5);
-  if (recent && random.Chance(0.75)) return options;
+  if (random.Chance(0.7)) return options;
   options.old_release = random.Chance(0.5) ? 0.15 : 0.4;
-  options.format_level = random.Chance(0.5) ? kFirstFormatLevel : kFormatLevel2;
-  if (random.Chance(0.3)) options.format_level = kFormatLevel3;
-  if (recent) options.format_level = random.Chance(0.5) ? kFormatLevel4 : kFormatLevel5;
-  if (recent && random.Chance(0.3)) options.format_level = kFormatLevel6;
+  options.format_level = kOldestLevel;
+  if (random.Chance(0.5)) options.finalize_after = milliseconds(random.Between(0, 5'000));
   return options;
 }
 

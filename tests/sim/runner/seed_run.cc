@@ -162,8 +162,9 @@ class Run {
     load_.Start();
     watchers_.Start();
     faults_.Start(plan_);
-    if (cluster_.options().format_level < kNewestFormatLevel) TryToFinalize(begin + length_);
-    if (Random(seed_ ^ 0x766572696679).Chance(0.4)) SwitchLevel3Settings(true, begin + length_);
+    if (cluster_.options().format_level < kNewestFormatLevel && !cluster_.options().finalize_after)
+      TryToFinalize(begin + length_);
+    if (Random(seed_ ^ 0x766572696679).Chance(0.4)) SwitchVerification(true, begin + length_);
     world_.RunFor(length_);
     loaded_ = world_.now() - begin;
     if (lively_) {
@@ -184,15 +185,9 @@ class Run {
 
   // Again and again among the faults: most attempts meet an old or a silent node.
   void TryToFinalize(Nanos until) {
-    const auto awaits_split = [this, before = cluster_.ranges().splits()] {  // to meet its sweep
-      const ClusterOptions& options = cluster_.options();
-      return options.splits && options.format_level == kFormatLevel3 &&
-             cluster_.ranges().splits() == before;
-    };
-    const Nanos longest = awaits_split() ? 400 * kMillis : 6 * kSeconds;
-    world_.After(world_.Between(0, longest), [this, until, awaits_split] {
+    world_.After(world_.Between(0, 6 * kSeconds), [this, until] {
       if (world_.now() >= until) return;
-      if (const auto door = awaits_split() ? std::nullopt : cluster_.AnyUp()) {
+      if (const auto door = cluster_.AnyUp()) {
         cluster_.StartAdmin(*door, {"POST", "/v1/admin/upgrade:finalize", ""},
                             [](const AdminResponse&) {});
       }
@@ -200,8 +195,8 @@ class Run {
     });
   }
 
-  // Also in the middle of moves. It is refused below format level 3.
-  void SwitchLevel3Settings(bool full, Nanos until) {
+  // Also in the middle of moves.
+  void SwitchVerification(bool full, Nanos until) {
     if (const auto door = cluster_.AnyUp()) {
       std::string body = full ? R"({"move_verify":"full")" : R"({"move_verify":"checksums")";
       if (!cluster_.options().zones.empty()) {
@@ -212,7 +207,7 @@ class Run {
                           [](const AdminResponse&) {});
     }
     world_.After(world_.Between(0, 20 * kSeconds), [this, full, until] {
-      if (world_.now() < until) SwitchLevel3Settings(!full, until);
+      if (world_.now() < until) SwitchVerification(!full, until);
     });
   }
 

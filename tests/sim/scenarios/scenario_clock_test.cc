@@ -103,26 +103,6 @@ TEST_F(ClockScenarioTest, AFastClockExpiresNothingWhileTheThirdNodeIsDown) {
   ExpectTheyLiveOneMinute(1);
 }
 
-TEST_F(ClockScenarioTest, AtLevel1AnOutageIsNotLeftForTheNextRestartToCount) {
-  ClusterOptions options;
-  options.shards = 1;
-  options.format_level = kFirstFormatLevel;
-  Form(5, options);
-  ASSERT_EQ(PutWithTtl(0).code, Errc::kOk);
-  const std::vector<consensus::Member> voters = VotersOf(0);
-  const auto stays = [&](MachineId id) {
-    return id == voters.at(0).node.value || id == voters.at(1).node.value;
-  };
-  for (MachineId id = 1; id <= 5; ++id) cluster_->node(id).KeepOff(!stays(id));
-  RestartAll();  // the shard has a quorum, and the clocks have none
-  for (MachineId id = 1; id <= 5; ++id) cluster_->node(id).KeepOff(false);
-  cluster_->BootAll();
-  world_.RunFor(5 * kSeconds);
-  PutEverywhere();
-  RestartAll();
-  ExpectTheyLiveOneMinute(1);
-}
-
 TEST_F(ClockScenarioTest, ACorrectionKeepsIdempotencyAnswers) {
   Form(1);
   const OperationResult first = PutWithTtl(0, "once");

@@ -89,21 +89,6 @@ TEST_F(GrowthScenarioTest, ASplitSucceedsBesideTransactionsOnSlowLinks) {
   EXPECT_EQ(cluster_->ranges().splits(), 1U);
 }
 
-TEST_F(GrowthScenarioTest, AnOldClientIsRememberedAfterARestart) {
-  Form(1, {.shards = 1, .splits = true});
-  cluster_->node(1).core().OnOldClient("10.0.0.1:5");
-  world_.RunFor(kSeconds);
-  cluster_->node(1).Crash();
-  cluster_->BootAll();
-  world_.RunFor(5 * kSeconds);
-  EXPECT_NE(Split().body.find("10.0.0.1:5"), std::string::npos);
-  cluster_->node(1).Crash();
-  world_.RunFor(kSeconds * 25 * 3600);
-  cluster_->BootAll();
-  world_.RunFor(5 * kSeconds);
-  EXPECT_EQ(Split().status, 202U);
-}
-
 TEST_F(GrowthScenarioTest, AHotKeyIsSeenInEveryKindOfRequest) {
   Form(1, {.shards = 1, .splits = true});
   Patch(R"({"split":"on","split_ops_per_s":100})");

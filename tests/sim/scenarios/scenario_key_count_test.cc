@@ -8,7 +8,7 @@
 namespace decree::sim {
 namespace {
 
-class KeyCountScenarioTest : public ScenarioTest, public testing::WithParamInterface<FormatLevel> {
+class KeyCountScenarioTest : public ScenarioTest {
  protected:
   // Half of the new keys expire soon, so that some are always overdue.
   void WriteAndCheck(int rounds) {
@@ -39,29 +39,22 @@ class KeyCountScenarioTest : public ScenarioTest, public testing::WithParamInter
   int uncounted_ = 0;
 };
 
-TEST_P(KeyCountScenarioTest, MatchesDuringExpiriesTransactionsAndASplit) {
-  const FormatLevel level = GetParam();
-  ClusterOptions options{.shards = 2, .splits = level >= kFormatLevel3, .format_level = level};
+TEST_F(KeyCountScenarioTest, MatchesDuringExpiriesTransactionsAndASplit) {
+  ClusterOptions options{.shards = 2, .splits = true};
   options.disk_times.max_read = 200 * kMillis;  // also the step of a compaction or sweep
   Form(3, options);
   LoadOptions load{.ttl_clients = 1};
-  if (level >= kFormatLevel2) load.transactions.max_pause = 200 * kMillis;
+  load.transactions.max_pause = 200 * kMillis;
   StartLoad(load);
   WriteAndCheck(30);
   EXPECT_GT(counted_, 100);
-  if (options.splits) {
-    cluster_->Admin(1, "POST", "/v1/admin/shards/0:split");
-    ASSERT_TRUE(world_.RunUntil([&] { return cluster_->ranges().splits() == 1; }, 30 * kSeconds));
-    WriteAndCheck(30);
-  }
-  EXPECT_EQ(uncounted_ > 0, level >= kFormatLevel4) << "only a pending recount prevents a count";
+  cluster_->Admin(1, "POST", "/v1/admin/shards/0:split");
+  ASSERT_TRUE(world_.RunUntil([&] { return cluster_->ranges().splits() == 1; }, 30 * kSeconds));
+  WriteAndCheck(30);
+  EXPECT_GT(uncounted_, 0) << "only a pending recount prevents a count";
   StopLoad();
   ExpectAllIsWell();
 }
-
-INSTANTIATE_TEST_SUITE_P(AtLevel, KeyCountScenarioTest,
-                         testing::Values(kFirstFormatLevel, kFormatLevel3, kNewestFormatLevel),
-                         testing::PrintToStringParamName());
 
 }  // namespace
 }  // namespace decree::sim

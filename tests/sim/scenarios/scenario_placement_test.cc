@@ -32,11 +32,8 @@ class PlacementScenarioTest : public ScenarioTest {
   MachineId via_ = 1;
 };
 
-TEST_F(PlacementScenarioTest, FiveReplicasSurviveAnyTwoLossesAfterAnUpgrade) {
-  Form(5, {.shards = 1, .replicas = 5, .format_level = kFormatLevel4});
-  EXPECT_TRUE(Becomes("cluster", "/failures_tolerated", 1));
-  EXPECT_EQ(Get("nodes:check-stop?nodes=1,2", "/groups/0"), "placement");
-  ASSERT_EQ(Post("upgrade:finalize").status, 200U);
+TEST_F(PlacementScenarioTest, FiveReplicasSurviveAnyTwoLosses) {
+  Form(5, {.shards = 1, .replicas = 5});
   ASSERT_TRUE(Becomes("cluster", "/failures_tolerated", 2));
   EXPECT_TRUE(MayStop("1,2"));
   world_.RunFor(2 * kSeconds);

@@ -9,10 +9,9 @@ namespace {
 
 class SessionScenarioTest : public ScenarioTest {
  protected:
-  void CrashEachNodeWithFewSessions(FormatLevel level) {
-    ClusterOptions options{
+  void CrashEachNodeWithFewSessions() {
+    const ClusterOptions options{
         .shards = 2, .max_wall_skew_ms = 500, .sessions = {.sessions = 3, .unscaled_depth = 0}};
-    options.format_level = level;
     Form(3, options);
     StartLoad({.max_think = 800 * kMillis, .transactions = {.max_pause = 200 * kMillis}});
     for (MachineId victim = 1; victim <= 3; ++victim) {
@@ -26,13 +25,8 @@ class SessionScenarioTest : public ScenarioTest {
   }
 };
 
-TEST_F(SessionScenarioTest, LateDuplicatesOfEvictedSessionsDoNotRunAgain) {
-  CrashEachNodeWithFewSessions(kFormatLevel5);
-  EXPECT_TRUE(MarksReached().at("implicit_session_too_old"));
-}
-
 TEST_F(SessionScenarioTest, LateDuplicatesOfSpilledSessionsDoNotRunAgain) {
-  CrashEachNodeWithFewSessions(kFormatLevel6);
+  CrashEachNodeWithFewSessions();
   EXPECT_TRUE(MarksReached().at("spilled_session_restored"));
 }
 

@@ -346,10 +346,5 @@ TEST_F(SnapshotScenarioTest, AFullDiskEndsItOnlyOnceItHoldsDeletedRows) {
   EXPECT_EQ(ScanAt(snapshot).code, Errc::kSnapshotExpired);
 }
 
-TEST_F(SnapshotScenarioTest, NeedsFormatLevel6) {
-  Form(3, {.format_level = kFormatLevel5});
-  EXPECT_EQ(TryTake().code, Errc::kImpossible);
-}
-
 }  // namespace
 }  // namespace decree::sim

@@ -138,23 +138,6 @@ TEST_F(SplitScenarioTest, ABatchThatIsRepeatedAfterSplitsGetsItsFirstAnswer) {
   EXPECT_EQ(cluster_->Get(1, "n7").read.value, "2");
 }
 
-// Like a split, the upgrade changes which shard coordinates a batch.
-TEST_F(SplitScenarioTest, ABatchThatIsRepeatedAfterAnUpgradeRunsOnce) {
-  Form(1, {.shards = 4, .format_level = kFormatLevel2});
-  for (int round = 0; round < 2; ++round) {
-    for (int i = 0; i < 16; ++i) {
-      const std::string name = std::to_string(i);
-      const Operation batch{.kind = OperationKind::kBatch,
-                            .ops = {{BatchOpKind::kAdd, "n" + name, "1"}, {.key = "k" + name}},
-                            .idempotency_key = name};
-      EXPECT_EQ(cluster_->Do(1, batch).code, Errc::kOk);
-      EXPECT_EQ(cluster_->Get(1, "n" + name).read.value, "1");
-    }
-    EXPECT_EQ(cluster_->Admin(1, "POST", "/v1/admin/upgrade:finalize").value().status, 200U);
-    world_.RunFor(5 * kSeconds);
-  }
-}
-
 class SplitCrashTest : public SplitScenarioTest, public testing::WithParamInterface<int> {};
 
 TEST_P(SplitCrashTest, LosesNothingAndLeavesNoTwin) {

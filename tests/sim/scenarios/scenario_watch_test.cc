@@ -188,14 +188,6 @@ TEST_F(WatchScenarioTest, ASubscriberCannotAdvanceTheTimeFarAhead) {
   EXPECT_LT(Watch("").cursor / kCursorTags, before + 1000);
 }
 
-TEST_F(WatchScenarioTest, BelowLevel4TheirNumberIsLimited) {
-  Form(1, {.shards = 1, .format_level = kFormatLevel3});
-  for (std::size_t i = 0; i < kMaxPollingWatches; ++i) ASSERT_EQ(Watch("").end, Errc::kOk);
-  EXPECT_EQ(Watch("").end, Errc::kBusy);
-  EXPECT_EQ(watchers_.front().keys, Write("k", 3));
-  EXPECT_LT(watchers_.front().cursor, kFirstTaggedCursor);
-}
-
 TEST_F(WatchScenarioTest, ASlowWatcherDelaysNoOtherAndCatchesUpAcrossASplit) {
   Form(1, {.shards = 1, .splits = true});
   Watcher& slow = Watch("k");

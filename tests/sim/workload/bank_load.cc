@@ -228,8 +228,7 @@ void BankLoad::CopyPages(const Backup& backup) {
 
 // The files are read after the fence is lifted, while transfers go on.
 void BankLoad::CopyFiles(const Backup& backup) {
-  const ClusterOptions& cluster = client_.cluster().options();
-  const bool two_steps = cluster.format_level >= kFormatLevel3 && client_.random().Chance(0.8);
+  const bool two_steps = client_.random().Chance(0.8);
   Copies copies;
   for (const ShardAtDepth shard : backup.shards) {
     copies.push_back(std::make_shared<ShardCopy>(client_, shard, two_steps));

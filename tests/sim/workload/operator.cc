@@ -238,7 +238,6 @@ void Operator::ChangeSettings(MachineId door, Random random) {
   // Three copies at least: faults count on a majority that is spared.
   if (cluster_.options().replicas >= 3) patch("replicas", random.Chance(0.5) ? 3 : 5);
   Ask(door, "settings", {"PATCH", "/v1/admin/settings", json::serialize(body)});
-  // Alone, because a cluster below format level 5 refuses it.
   const json::object reads{{"follower_reads", Random(random.state()).Chance(0.7)}};
   Ask(door, "settings", {"PATCH", "/v1/admin/settings", json::serialize(reads)});
   Random apart(random.state() ^ 0x636f7079);

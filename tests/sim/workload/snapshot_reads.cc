@@ -6,7 +6,6 @@ namespace decree::sim {
 
 void SnapshotReads::Start(TransactionClient& client, std::string prefix,
                           std::vector<std::string> keys, Judge judge) {
-  if (client.cluster().options().format_level < kFormatLevel6) return;
   const auto self =
       std::make_shared<SnapshotReads>(client, std::move(prefix), std::move(keys), std::move(judge));
   Random& random = client.random();

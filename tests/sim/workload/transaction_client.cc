@@ -84,13 +84,12 @@ void TransactionClient::Send(Operation operation, const Done& done) {
   const Done judge = [=, this, &checker](const OperationResult& result) {
     history_.Answered(handle, result);
     checker.Answered(operation, result);
-    if (result.code == Errc::kImpossible && cluster_.options().format_level >= kFormatLevel2) {
+    if (result.code == Errc::kImpossible) {
       world().Fail("a valid batch was refused: " + result.detail);
     }
     done(result);
   };
-  const bool in_session = cluster_.options().format_level >= kFormatLevel5 &&
-                          TakesSession(operation) && random().Chance(kSessionWrites);
+  const bool in_session = TakesSession(operation) && random().Chance(kSessionWrites);
   in_session ? SendInSession(operation, 0, judge) : SendUntilKnown(operation, 0, judge);
 }
 

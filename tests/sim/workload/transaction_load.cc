@@ -48,7 +48,7 @@ void TransactionLoad::StartGroup() {
   const bool backup = random.Chance(options_.backups);
   if (backup) bank_.StartBackup();
   if (random.Chance(0.25)) expiry_.StartAny();
-  if (client_.cluster().options().format_level >= kFormatLevel4 && random.Chance(0.4)) {
+  if (random.Chance(0.4)) {
     const bool tagged = random.Chance(0.5);
     for (std::uint64_t left = random.Between(1, 3); left > 0; --left) {
       client_.After(client_.world().Between(0, 8 * kMillis),
@@ -56,7 +56,7 @@ void TransactionLoad::StartGroup() {
     }
   }
   const bool bank = backup || random.Chance(0.5);
-  if (client_.cluster().options().format_level >= kFormatLevel6 && random.Chance(0.25)) {
+  if (random.Chance(0.25)) {
     client_.After(client_.world().Between(0, 8 * kMillis),
                   [this, bank] { bank ? bank_.StartAudit() : lists_.StartSnapshot(); });
   }

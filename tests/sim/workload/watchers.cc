@@ -55,9 +55,7 @@ void Watchers::Connect(Watcher& watcher) {
       watcher.cursor.reset();
       reader.told.clear();
     }
-    const bool has_times = cluster_.options().format_level >= kFormatLevel5;
-    if (has_times && reader.initial && !watcher.cursor) judge_.AsksForValues(reader);
-    reader.resumed = !has_times;
+    if (reader.initial && !watcher.cursor) judge_.AsksForValues(reader);
     const auto kind = reader.exact ? WatchScope::Kind::kKey : WatchScope::Kind::kPrefix;
     watcher.watch = std::make_shared<WatchSpec>(
         WatchSpec{{reader.prefix, kind, reader.initial}, watcher.cursor});

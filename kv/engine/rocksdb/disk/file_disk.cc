@@ -61,7 +61,7 @@ class FileDisk : public Disk {
   }
   void UseFormatLevel(FormatLevel level) override {
     DECREE_CHECK(level <= format_level());
-    if (level >= kFormatLevel2) parts_.rows->AllowBlobFiles();
+    if (level >= kOldestLevel) parts_.rows->AllowBlobFiles();
   }
   const std::string& path() const override { return path_; }
   Log& log() override { return *parts_.log; }

@@ -48,7 +48,7 @@ Result<DiskIdentity> Parse(Files& files, const std::string& path) {
   unsigned long long value = 0;
   if (at != std::string::npos) std::sscanf(text->c_str() + at + kLabel.size(), "%16llx", &value);
   const DiskIdentity identity{Incarnation{value}, false, static_cast<FormatLevel>(format)};
-  if (!identity.incarnation || format < kFirstFormatLevel || Render(identity) != *text) {
+  if (!identity.incarnation || format == 0 || Render(identity) != *text) {
     return Error(Errc::kCorruption, path + ": damaged identity file");
   }
   return identity;

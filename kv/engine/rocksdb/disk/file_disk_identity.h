@@ -19,7 +19,7 @@ Result<std::unique_ptr<FileLock>> LockDirectory(Files& files, const std::string&
 struct DiskIdentity {
   Incarnation incarnation;
   bool fresh = false;  // the directory has yet to be furnished: then call ConfirmIdentity
-  FormatLevel format_level = kFirstFormatLevel;
+  FormatLevel format_level = kOldestLevel;
 };
 
 // Reads the identity of a directory, or draws a new one if the directory is empty. kCorruption,

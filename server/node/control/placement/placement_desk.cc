@@ -34,6 +34,7 @@ void PlacementDesk::OnHost() {
   if (leads == leading_) return;
   leading_ = leads;
   if (leads) {
+    upgrader_.Start(/*founded_now=*/node_->created);
     backups_.OnLeadership(true);
     leader_.Start();
     mover_.Start();
@@ -52,22 +53,21 @@ void PlacementDesk::Stop() {
   mover_.Stop();
   ended_moves_.Stop();
   leader_.Stop();
+  upgrader_.Stop();
   reports_ = {};
   repeated_copies_ = {};
 }
 
-Result<NodeReport> PlacementDesk::DecodeReport(const RpcRequest& request, FormatLevel* used) {
-  if (request.method == Method::kReport) {
-    *used = kFirstFormatLevel;
-    if (auto report = DecodeRequest<Method::kReport>(request)) return report;
-  } else if (auto longer = Decode<Level3Report>(request.body)) {
-    *used = std::max(longer->level, kFormatLevel2);
-    return reports_.Expand(FromLevel3(*std::move(longer)));
-  } else if (auto changes = DecodeRequest<Method::kReportChanges>(request)) {
-    *used = kFormatLevel2;
-    return reports_.Expand(*std::move(changes));
+Result<NodeReport> PlacementDesk::DecodeReport(NodeId from, const RpcRequest& request,
+                                               FormatLevel* used) {
+  Result<WireReport> report = Decode<WireReport>(request.body);
+  if (request.method != Method::kReportChanges || !report) {
+    // A node of the previous release that has missed a finalization still uses an older form.
+    upgrader_.OnReport(from, /*used=*/0);
+    return Error(Errc::kInvalidArgument, "malformed request body");
   }
-  return Error(Errc::kInvalidArgument, "malformed request body");
+  *used = report->level;
+  return reports_.Expand(FromWire(*std::move(report)));
 }
 
 void PlacementDesk::OnReport(NodeReport report, FormatLevel used) {

@@ -35,8 +35,8 @@ class PlacementDesk : public PlacementPort {
 
   // A placement replica of this node changed: leadership, applied state, or it closed.
   void OnHost();
-  // kReport or kReportChanges. Sets `used` to the format level of its sender.
-  Result<NodeReport> DecodeReport(const RpcRequest& request, FormatLevel* used);
+  // Sets `used` to the format level of its sender.
+  Result<NodeReport> DecodeReport(NodeId from, const RpcRequest& request, FormatLevel* used);
   void OnReport(NodeReport report, FormatLevel used);
   std::vector<NodeId> Suspects() const;  // that should be up, but are silent or unreachable
   bool IsUnhealthy(NodeId node) const { return leading_ && leader_.IsUnhealthy(node); }

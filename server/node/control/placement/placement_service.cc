@@ -94,12 +94,12 @@ void PlacementService::Inspect(NodeId from, std::string_view method, const Admin
   desk_.CallNode(meant, std::move(request), std::move(reply));
 }
 
-// Any node answers, so this needs neither a placement leader nor one that is upgraded.
+// Any node answers, so this needs no placement leader.
 void PlacementService::HandleSnapshots(NodeId from, const AdminRequest& request, AdminTarget target,
                                        RpcReply&& reply) {
   const auto map = maps_.map();
   if (!map) return reply(Refusal(Errc::kBusy, "this node is starting"));
-  // Only an earlier release forwards the request, and it does not say who has asked.
+  // A node does not say who has asked it.
   if (from && node_->config.guarded) target.query[kSnapshotViewer] = "0";
   const auto call = [this](NodeId to, RpcRequest sent, const RpcReply& done) {
     if (node_->stopping) return done(Refusal(Errc::kUnavailable));
@@ -108,7 +108,7 @@ void PlacementService::HandleSnapshots(NodeId from, const AdminRequest& request,
   auto answer = [self = node_->node(), reply = std::move(reply)](const AdminResponse& response) {
     reply(Success(Encode(response), self));
   };
-  AnswerAboutSnapshots(request, target, *map, node_->format_level, call, std::move(answer));
+  AnswerAboutSnapshots(request, target, *map, call, std::move(answer));
 }
 
 // `unsure`: it may have been carried out.
@@ -124,7 +124,7 @@ void PlacementService::PassAdminOn(NodeId from, RpcRequest&& request, RpcReply&&
 }
 
 void PlacementService::HandleJoin(NodeId from, RpcRequest&& request, RpcReply&& reply) {
-  const auto join = DecodeWithLevel<JoinRequest>(request.body);
+  const auto join = Decode<WithLevel<JoinRequest>>(request.body);
   if (!join) return reply(Malformed());
   if (join->body.cluster && join->body.cluster != node_->cluster()) {
     return reply(Refusal(Errc::kWrongCluster,
@@ -133,7 +133,7 @@ void PlacementService::HandleJoin(NodeId from, RpcRequest&& request, RpcReply&& 
   // A founder has its id already, and the placement group may have no quorum without it.
   const NodeId founder = FindFounder(*identity_.founding, join->body.node);
   const FormatLevel level = node_->format_level;
-  if (founder && join->level >= level) {
+  if (founder && join->level >= node_->directory_level) {
     if (!maps_.map()) return reply(Refusal(Errc::kBusy, "this node is starting"));
     const JoinResponse answer{{founder, *maps_.map(), tokens_.known()}, level, identity_.founding};
     return reply(Success(Encode(answer)));
@@ -145,19 +145,20 @@ void PlacementService::HandleJoin(NodeId from, RpcRequest&& request, RpcReply&& 
 
 void PlacementService::RegisterJoiner(const WithLevel<JoinRequest>& join, RpcReply&& reply) {
   const FormatLevel level = desk_.state()->format_level();
-  const FormatLevel supported = std::max(join.level, kFirstFormatLevel);
-  if (supported < level && !DECREE_BUG(OLD_NODE_JOINS)) {
+  if (level < kOldestLevel) return reply(Refusal(Errc::kBusy, "the cluster is being upgraded"));
+  // This node would refuse the links of a member that supports less (U2).
+  const FormatLevel needed = std::max(level, node_->directory_level);
+  if (join.level < needed && !DECREE_BUG(OLD_NODE_JOINS)) {
     SOMETIMES(old_node_refused);
     return reply(Refusal(Errc::kImpossible, "the cluster uses format level " +
-                                                std::to_string(level) + ", this node supports " +
-                                                std::to_string(supported) + "; upgrade this node"));
+                                                std::to_string(needed) + ", this node supports " +
+                                                std::to_string(join.level) +
+                                                "; upgrade this node"));
   }
   if (const Status known = CheckJoinerLacksNoOnlyCopy(*desk_.state(), join.body.node); !known) {
     return reply(Refusal(known.error().code(), known.error().detail()));
   }
-  const rebalance::RegisterNode plain{join.body.node};
-  rebalance::PlacementChange change = plain;
-  if (level > kFirstFormatLevel) change = rebalance::JoinAtLevel{plain, level};
+  rebalance::JoinAtLevel change{{join.body.node}, level};
   const FormatLevel told = std::min(join.level, level);
   desk_.Propose(std::move(change), [this, told, reply = std::move(reply)](CommandResult result) {
     const rebalance::PlacementState* state = desk_.state();
@@ -167,20 +168,20 @@ void PlacementService::RegisterJoiner(const WithLevel<JoinRequest>& join, RpcRep
       const NodeId id{static_cast<std::uint32_t>(result.version)};
       node_->Log(LogLevel::kInfo, "node " + ToString(id) + " joined the cluster");
       const JoinResponse answer{{id, state->Map(), state->Tokens()}, told, identity_.founding};
-      response.body = told != 0 ? Encode(answer) : Encode(answer.body);
+      response.body = Encode(answer);
     }
     reply(std::move(response));
   });
 }
 
-void PlacementService::HandleReport(const RpcRequest& request, RpcReply&& reply) {
+void PlacementService::HandleReport(NodeId from, const RpcRequest& request, RpcReply&& reply) {
   const rebalance::PlacementState* state = desk_.state();
   if (!node_->LeadsPlacement() || !state) {
     SOMETIMES(control_report_to_no_leader);
     return reply(NotLeader());
   }
-  FormatLevel used = kFirstFormatLevel;
-  Result<NodeReport> report = desk_.DecodeReport(request, &used);
+  FormatLevel used = 0;
+  Result<NodeReport> report = desk_.DecodeReport(from, request, &used);
   if (!report) return reply(Refusal(report.error()));
   const rebalance::NodeRecord* known = state->Node(report->node.id);
   const std::string claimed = report->node.rpc;
@@ -212,7 +213,7 @@ void PlacementService::AcceptReport(NodeReport report, FormatLevel used, const R
   const rebalance::NodeRecord* known = state->Node(reporter);
   answer.removed = known && known->state == rebalance::NodeState::kRemoved;
   answer.move_rate_bytes_per_s = state->settings().move_rate_bytes_per_s;
-  *answer.follower_reads = used >= kFormatLevel5 && state->settings().follower_reads &&
+  *answer.follower_reads = used >= kOldestLevel && state->settings().follower_reads &&
                            !desk_.IsUnhealthy(reporter) &&
                            !(known && known->maintained(desk_.Time()));
   RpcResponse response = Success(Encode(answer), node_->node());

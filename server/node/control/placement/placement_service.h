@@ -27,7 +27,7 @@ class PlacementService {
 
   void HandleAdmin(NodeId from, RpcRequest&& request, RpcReply&& reply);
   void HandleJoin(NodeId from, RpcRequest&& request, RpcReply&& reply);
-  void HandleReport(const RpcRequest& request, RpcReply&& reply);
+  void HandleReport(NodeId from, const RpcRequest& request, RpcReply&& reply);
 
  private:
   RpcResponse NotLeader();

@@ -28,7 +28,7 @@ NodeId Relay::SomebodyElse(NodeId than) {
 // Two leaders that have both lost links may have no neighbour in common. Each of them reaches a
 // majority, and so a node of the connected part of the cluster. Two relays are therefore enough.
 void Relay::Call(NodeId to, RpcRequest request, RpcReply reply) {
-  Send(to, std::move(request), node_->format_level >= kFormatLevel4, std::move(reply));
+  Send(to, std::move(request), /*two_relays=*/true, std::move(reply));
 }
 
 void Relay::Forward(const RpcRequest& request, RpcReply reply) {

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "kv/upgrade/old_levels.h"
 #include "server/node/control/recovery/replica_inspection.h"
 
 namespace decree::node {
@@ -17,7 +18,7 @@ struct InspectedNode {
   // served.
   ShardMap map;
   rebalance::TokenList tokens;
-  FormatLevel format_level = kFirstFormatLevel;
+  FormatLevel format_level = kUnrecordedLevel;
   std::vector<std::pair<store::OfflineDisk*, Error>> damaged_metadata;
   std::vector<InspectedReplica> replicas;
 };

@@ -58,18 +58,13 @@ void RestoreGuard::Activate() {
   for (auto& [id, disk] : disks_) Save(disk);
 }
 
-// Evidence against a disk implies that the cluster has reached level 2.
-bool RestoreGuard::Stores() const {
-  return active_ && (node_.format_level >= kFormatLevel2 || AnyRestored());
-}
-
 bool RestoreGuard::AnyRestored() const {
   return std::ranges::any_of(disks_, [](const auto& disk) { return disk.second.history.restored; });
 }
 
 // An idle cluster neither writes nor sends anything here.
 void RestoreGuard::Tick(std::uint64_t progress) {
-  if (!Stores()) return;
+  if (!active_) return;
   const bool advanced = std::exchange(progress_, progress) != progress;
   Review();
   for (auto& [id, disk] : disks_) {
@@ -316,7 +311,7 @@ bool RestoreGuard::IsStale(NodeId node, ReplicaKey key) const {
 // takes the disk out (P8).
 void RestoreGuard::Save(DiskState& disk) {
   const store::Disk& store = disk.catalog->disk();
-  if (!Stores() || !disk.dirty || disk.saving || catalogs_.Failed(store)) return;
+  if (!active_ || !disk.dirty || disk.saving || catalogs_.Failed(store)) return;
   if (const auto map = maps_.map(); map && map->version >= newest_map_) {
     std::erase_if(witnessed_, [&](const auto& peer) { return !map->Address(peer.first); });
   }

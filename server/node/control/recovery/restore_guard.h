@@ -66,7 +66,6 @@ class RestoreGuard {
     bool calling = false;
   };
 
-  bool Stores() const;
   bool AnyRestored() const;
   HistoryExchange Describe(NodeId peer) const;
   void TellPeers();

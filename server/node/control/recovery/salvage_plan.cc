@@ -211,7 +211,7 @@ class SalvagePlanner {
     state.node = {identity.node, "node-" + ToString(identity.node), address.rpc, address.http};
     state.format_level = node_.format_level;
     state.replicas = identity.founder ? identity.replicas : rebalance::Settings().replicas;
-    state.splits = identity.founder && identity.shards == 0 && node_.format_level >= kFormatLevel3;
+    state.splits = identity.founder && identity.shards == 0;
     state.tokens = node_.tokens;
     state.first_decree = {.slot = facts.applied.value,
                           .time_ms = now_ms_,

@@ -37,7 +37,6 @@ struct Reporter::Collection {
 
 void Reporter::Start() {
   for (const auto& worker : node_->workers) surveys_[worker.get()];
-  old_clients_.Load();
   Tick(node_->control_executor().Now());
 }
 
@@ -62,8 +61,7 @@ void Reporter::Collect(Instant due) {
   collection->report.profile = Profile();
   collection->report.warnings = warnings_.Check(*node_);
   collection->report.backup = {!node_->config.backup.location.empty(), node_->awaits_restore};
-  collection->report.split = {static_cast<std::uint32_t>(node_->workers.size()),
-                              old_clients_.Recent()};
+  collection->report.split = {static_cast<std::uint32_t>(node_->workers.size())};
   for (const store::Disk* disk : node_->disks) {
     const store::DiskSpace space = disk->space();
     const bool full = space.pressure >= store::SpacePressure::kFull;  // see FindFullDisks
@@ -184,10 +182,7 @@ rebalance::NodeProfile Reporter::Profile() {
   const NodeConfig& config = node_->config;
   if (config.cpu_limit && (reports_ < kFirstReports || reports_ % kReportsPerLook == 0))
     cpu_limit_ = config.cpu_limit();
-  if (++reports_ == kReportsPerLook && config.all_shards && node_->format_level < kFormatLevel6) {
-    node_->Log(LogLevel::kWarn,
-               "all_shards has no effect below format level 6; run `decree upgrade finalize`");
-  }
+  ++reports_;
   // By default, the workers get half of the CPUs, so further ones add little.
   const double cores = std::min(cpu_limit_.cores, 2 * static_cast<double>(node_->workers.size()));
   return {config.all_shards, static_cast<std::uint32_t>(1000 * cores), cpu_limit_.by_quota};
@@ -195,11 +190,11 @@ rebalance::NodeProfile Reporter::Profile() {
 
 void Reporter::AnnounceStop() {
   constexpr std::uint64_t kTimeoutMs = 100;
-  if (!encoder_ || node_->format_level < kFormatLevel6) return;
+  if (!encoder_) return;
   ReportChanges last = encoder_->Whole();
   last.report.health.stopping = announces_ = true;
   link_.Call({Method::kReportChanges, kPlacementShard, kTimeoutMs,
-              Encode(ToLevel3(last, node_->format_level))},
+              Encode(ToWire(last, node_->format_level))},
              Repeat::kNotDone, [this](const RpcResponse&) { announces_ = false; });
 }
 
@@ -210,27 +205,18 @@ void Reporter::Submit(NodeReport&& report) {
   restores_.Tick(applied);
   report.map_version = node_->map_version;
   report.tokens = tokens_.version();
-  if (node_->format_level < TraitsOf(Method::kReportChanges).since_level) {
-    return Send(Method::kReport, Encode(report), [this](const auto& answer) { OnAnswer(answer); });
-  }
   if (!encoder_) encoder_.emplace(node_->control_executor().RandomWord());
   SendChanges(encoder_->Next(std::move(report)));
 }
 
 void Reporter::SendChanges(const ReportChanges& changes) {
-  const FormatLevel level = node_->format_level;
-  std::string body = level >= kFormatLevel3 ? Encode(ToLevel3(changes, level)) : Encode(changes);
-  Send(Method::kReportChanges, std::move(body),
-       [this, whole = changes.base == 0](const RpcResponse& response) {
-         const bool missed = response.code == Errc::kConflict && !whole && !node_->stopping;
-         missed ? SendChanges(encoder_->Whole()) : OnAnswer(response);
-       });
-}
-
-void Reporter::Send(Method method, std::string body, RpcReply reply) {
   const auto timeout = static_cast<std::uint64_t>(node_->config.report_every / milliseconds(1));
-  link_.Call({method, kPlacementShard, timeout, std::move(body)}, Repeat::kUnanswered,
-             std::move(reply));
+  link_.Call({Method::kReportChanges, kPlacementShard, timeout,
+              Encode(ToWire(changes, node_->format_level))},
+             Repeat::kUnanswered, [this, whole = changes.base == 0](const RpcResponse& response) {
+               const bool missed = response.code == Errc::kConflict && !whole && !node_->stopping;
+               missed ? SendChanges(encoder_->Whole()) : OnAnswer(response);
+             });
 }
 
 void Reporter::OnAnswer(const RpcResponse& response) {
@@ -242,7 +228,7 @@ void Reporter::OnAnswer(const RpcResponse& response) {
     Publish({cluster_space_.shortage, cluster_space_.silent_nodes, /*outdated=*/true});
   }
   if (response.code != Errc::kOk) return;
-  Result<ReportAnswer> answer = DecodeResponse<Method::kReport>(response);
+  Result<ReportAnswer> answer = DecodeResponse<Method::kReportChanges>(response);
   if (answer && answer->map) maps_.Offer(std::move(*answer->map));
   if (!answer) return;
   if (answer->removed) return OnRemoved();

@@ -21,7 +21,6 @@
 #include "server/node/control/reporting/replica_survey.h"
 #include "server/node/control/reporting/slow_disk_detector.h"
 #include "server/node/control/reporting/vitals_meter.h"
-#include "server/node/control/state/old_client_record.h"
 #include "server/node/control/state/token_keeper.h"
 #include "server/node/health/peer_monitor.h"
 #include "server/node/placement/report_changes.h"
@@ -43,14 +42,12 @@ class Reporter {
         restores_(restores),
         peers_(peers),
         link_(link),
-        on_duplicate_(std::move(on_duplicate)),
-        old_clients_(node, catalogs) {}
+        on_duplicate_(std::move(on_duplicate)) {}
   void Start();
   void Stop() { scope_.Cancel(); }
   // Tells the placement leader that the silence which follows is no fault.
   void AnnounceStop();
   bool announces() const { return announces_; }
-  OldClientRecord& old_clients() { return old_clients_; }
   const NodeFigures& figures() const { return figures_; }
 
  private:
@@ -59,7 +56,6 @@ class Reporter {
   void Collect(Instant due);
   void Submit(NodeReport&& report);
   void SendChanges(const ReportChanges& changes);
-  void Send(Method method, std::string body, RpcReply reply);
   void OnAnswer(const RpcResponse& response);
   void Publish(const ClusterSpace& space);
   void OnRemoved();
@@ -77,7 +73,6 @@ class Reporter {
   PeerMonitor& peers_;
   PlacementLink& link_;
   const OnDuplicate on_duplicate_;
-  OldClientRecord old_clients_;
   Scope scope_;
   // Only that worker touches its element.
   std::map<const Worker*, ReplicaSurvey> surveys_;

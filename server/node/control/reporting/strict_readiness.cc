@@ -39,7 +39,6 @@ std::optional<ClusterDemands> ParseDemands(const RpcResponse& response, NodeId s
   const std::int64_t copies = std::min(replicas->get_int64(), nodes->get_int64());
   ClusterDemands demands{
       static_cast<std::size_t>(std::max<std::int64_t>(1, copies % 2 == 1 ? copies : copies - 1))};
-  // Releases before 0.5.0 send neither.
   const auto* placement = cluster.find_pointer("/placement_replicas", error);
   const auto* degraded = cluster.find_pointer("/nodes_degraded/" + ToString(self), error);
   if (placement && placement->is_int64())

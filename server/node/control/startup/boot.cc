@@ -151,32 +151,48 @@ void Boot::Rejoin(const Identity& identity) {
   // A disk may be missing only if the node served before: else it may be a founder whose shells lie
   // on that disk.
   if (lost_disk_ && (!served || catalogs_->Working().empty())) return Finish(*lost_disk_);
-  const FormatLevel level = AlignFormatLevels();
-  OnEachDisk([&](Catalog& catalog) { return Adopt(catalog, identity, served); });
-  if (catalogs_->Working().empty()) return Finish(*lost_disk_);
   if (!newest) newest = ProvisionalMap(identity);
-  Finish(BootResult{identity, std::move(newest), {}, level, true});
+  const NodeLevels stored = LoadLevels();
+  if (catalogs_->Working().empty()) return Finish(*lost_disk_);
+  const NodeLevels levels = RaisedLevels(stored, node_->config.newest_format_level);
+  if (levels.directories == stored.directories || !newest) {
+    return Resume(identity, std::move(newest), served, levels);
+  }
+  CheckNoOldPeerRuns(*node_, *newest, identity.node, stored.cluster,
+                     [=, self = shared_from_this()](const Status& alone) {
+                       if (!alone) return self->Finish(alone.error());
+                       self->Resume(identity, newest, served, levels);
+                     });
 }
 
-// Brings new disks, and those that missed a change, to the levels of the others. A disk without an
+void Boot::Resume(const Identity& identity, std::optional<ShardMap> map, bool served,
+                  NodeLevels levels) {
+  if (node_->stopping) return Finish(Error(Errc::kShuttingDown, "stopped while starting"));
+  SaveLevels(levels);
+  OnEachDisk([&](Catalog& catalog) { return Adopt(catalog, identity, served); });
+  if (catalogs_->Working().empty()) return Finish(*lost_disk_);
+  Finish(BootResult{identity, std::move(map), {}, levels, true});
+}
+
+// The highest of any disk, because some may be new or have missed a change. A disk without an
 // identity has no say: it may be left over from an interrupted start in another cluster.
-FormatLevel Boot::AlignFormatLevels() {
-  FormatLevel directories = kFirstFormatLevel;
-  FormatLevel cluster = kFirstFormatLevel;
+NodeLevels Boot::LoadLevels() {
+  NodeLevels levels;
   OnEachDisk([&](Catalog& catalog) -> Status {
     const Result<std::optional<Identity>> identity = catalog.LoadIdentity();
     const Result<FormatLevel> level = catalog.LoadFormatLevel();
     if (!identity || !level) return identity ? level.error() : identity.error();
     if (!*identity) return {};
-    directories = std::max(directories, catalog.disk().format_level());
-    cluster = std::max(cluster, *level);
+    levels.directories = std::max(levels.directories, catalog.disk().format_level());
+    levels.cluster = std::max(levels.cluster, *level);
     return {};
   });
-  OnEachDisk([&](Catalog& catalog) -> Status {
-    if (Status raised = catalog.disk().RaiseFormatLevel(directories); !raised) return raised;
-    return catalog.SaveFormatLevel(cluster);
-  });
-  return cluster;
+  return levels;
+}
+
+void Boot::SaveLevels(NodeLevels levels) {
+  OnEachDisk([&](Catalog& catalog) { return catalog.disk().RaiseFormatLevel(levels.directories); });
+  OnEachDisk([&](Catalog& catalog) { return catalog.SaveFormatLevel(levels.cluster); });
 }
 
 // A new disk of a node that has served holds nothing of it.
@@ -239,7 +255,7 @@ void Boot::Found(FormatLevel level, const std::vector<rebalance::NodeRecord>& ot
   if (!others.empty()) *identity.founding = founding;
   const Status saved = Initialize(identity, level, founding);
   if (!saved) return Finish(saved.error());
-  Finish(BootResult{identity, ProvisionalMap(identity), {}, level});
+  Finish(BootResult{identity, ProvisionalMap(identity), {}, {level, level}});
 }
 
 void Boot::Gather() {
@@ -253,37 +269,46 @@ void Boot::Gather() {
 
 // ---- joining ----
 
-void Boot::Join(std::size_t next, bool with_level) {
+void Boot::Join(std::size_t next) {
+  const auto& join = node_->config.join;
+  CheckLevelOfCluster(*node_, join[next % join.size()],
+                      [self = shared_from_this(), next](const Status& recent) {
+                        recent ? self->SendJoin(next) : self->Finish(recent.error());
+                      });
+}
+
+void Boot::SendJoin(std::size_t asked) {
   if (node_->stopping) return Finish(Error(Errc::kShuttingDown, "stopped while joining"));
   const auto& join = node_->config.join;
   const WithLevel<JoinRequest> call{{DescribeNode(*node_, *catalogs_, NodeId{}), ClusterId{}},
                                     node_->config.newest_format_level};
-  RpcRequest request{Method::kJoin, kPlacementShard, 2000,
-                     with_level ? Encode(call) : Encode(call.body)};
-  node_->transport->CallAddress(
-      node_->control_executor(), join[next % join.size()], std::move(request),
-      [self = shared_from_this(), next, with_level](RpcResponse response) {
-        self->OnJoinAnswer(next, with_level, response);
-      });
+  RpcRequest request{Method::kJoin, kPlacementShard, 2000, Encode(call)};
+  node_->transport->CallAddress(node_->control_executor(), join[asked % join.size()],
+                                std::move(request),
+                                [self = shared_from_this(), asked](RpcResponse response) {
+                                  self->OnJoinAnswer(asked, response);
+                                });
 }
 
-void Boot::OnJoinAnswer(std::size_t asked, bool with_level, const RpcResponse& response) {
+void Boot::OnJoinAnswer(std::size_t asked, const RpcResponse& response) {
   if (node_->stopping) return Finish(Error(Errc::kShuttingDown, "stopped while joining"));
-  // The answer of release 0.1.0 to a request with a level.
-  if (with_level && response.code == Errc::kInvalidArgument) return Join(asked, false);
   Result<JoinResponse> answer = DecodeExtended<JoinResponse>(response);
   if (response.code == Errc::kImpossible || response.code == Errc::kWrongCluster) {
     return Finish(Error(response.code, rebalance::DisplayText(response.detail)));
   }
   if (!answer) return OnRefusal(asked, response);
   JoinAnswer& joined = answer->body;
-  const FormatLevel level = std::max(answer->level, kFirstFormatLevel);
+  const FormatLevel level = answer->level;
+  if (level < kOldestLevel) {
+    return Finish(ClusterTooOld(node_->config.join[asked % node_->config.join.size()], level));
+  }
   const Identity identity{joined.map.cluster, joined.node, 0, 0, false, answer->extension};
   const Status saved = Initialize(identity, level, *identity.founding);
   if (!saved) return Finish(saved.error());
   // A founder's disk may be a copy or a snapshot from before it joined, which its peers can tell.
   const bool founder = joined.node.value <= identity.founding->nodes.size();
-  Finish(BootResult{identity, std::move(joined.map), std::move(joined.tokens), level, founder});
+  Finish(BootResult{
+      identity, std::move(joined.map), std::move(joined.tokens), {level, level}, founder});
 }
 
 void Boot::OnRefusal(std::size_t asked, const RpcResponse& response) {

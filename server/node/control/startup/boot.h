@@ -13,6 +13,7 @@
 #include "server/node/control/startup/gathering.h"
 #include "server/node/control/state/catalogs.h"
 #include "server/node/control/state/control_context.h"
+#include "server/node/upgrade/startup_raise.h"
 
 namespace decree::node {
 
@@ -20,7 +21,7 @@ struct BootResult {
   Identity identity;
   std::optional<ShardMap> map;  // the last one known; a sole founder starts without
   rebalance::TokenList tokens;  // of a node that has just joined
-  FormatLevel format_level = kFirstFormatLevel;
+  NodeLevels levels;
   bool rejoined = false;  // the cluster may know these disks from an earlier run
   bool created = false;   // the disks held no identity before this start
 };
@@ -35,15 +36,19 @@ class Boot : public std::enable_shared_from_this<Boot> {
   Result<std::optional<Identity>> LoadIdentity();
   void OnEachDisk(const std::function<Status(Catalog&)>& step);
   void Rejoin(const Identity& identity);
+  void Resume(const Identity& identity, std::optional<ShardMap> map, bool served,
+              NodeLevels levels);
   static Status Adopt(Catalog& catalog, const Identity& identity, bool served);
   void Begin();
-  FormatLevel AlignFormatLevels();
+  NodeLevels LoadLevels();
+  void SaveLevels(NodeLevels levels);
   Status Initialize(const Identity& identity, FormatLevel level,
                     const rebalance::Founding& founding);
   void Found(FormatLevel level, const std::vector<rebalance::NodeRecord>& others = {});
   void Gather();
-  void Join(std::size_t next, bool with_level = true);
-  void OnJoinAnswer(std::size_t asked, bool with_level, const RpcResponse& response);
+  void Join(std::size_t next);
+  void SendJoin(std::size_t asked);
+  void OnJoinAnswer(std::size_t asked, const RpcResponse& response);
   void OnRefusal(std::size_t asked, const RpcResponse& response);
   void Finish(Result<BootResult> result);
 

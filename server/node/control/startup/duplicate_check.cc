@@ -72,15 +72,16 @@ void DuplicateCheck::CheckReport(const rebalance::NodeRecord& registered,
   });
 }
 
-// Every release answers kGather with its cluster and the incarnation of its first disk.
+// A node answers kGather with its cluster and the incarnation of its first disk. The body must not
+// be empty, or release 0.7.0 would answer in a shorter form.
 void DuplicateCheck::Probe(const rebalance::NodeRecord& record, std::string body, Found found) {
   node_.transport->CallAddress(
       node_.control_executor(), record.rpc,
-      {Method::kGather, kPlacementShard, kDuplicateProbeMs, std::move(body)},
+      {Method::kGather, kPlacementShard, kDuplicateProbeMs, body.empty() ? "probe" : body},
       [this, disks = record.disks, found = std::move(found)](const RpcResponse& response) {
-        const auto answer = DecodeWithLevel<GatherAnswer>(response.body);
+        const auto answer = DecodeExtended<GatherResponse>(response);
         const bool same =
-            response.code == Errc::kOk && answer && answer->body.cluster == node_.cluster() &&
+            answer && answer->body.cluster == node_.cluster() &&
             std::ranges::count(disks, answer->body.token, &rebalance::DiskRecord::incarnation) > 0;
         found(same ? &answer->body : nullptr);
       });

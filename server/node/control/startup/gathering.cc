@@ -33,11 +33,10 @@ GatherAnswer DescribeGatherer(const ControlContext& node, ClusterId cluster) {
 RpcResponse AnswerGatherer(const ControlContext& node, const Catalogs& catalogs,
                            const RpcRequest& request) {
   GatherResponse self{DescribeGatherer(node, node.cluster()), FoundingLevel(node.config)};
-  if (request.body.empty()) return Success(Encode(self.body));
   const Result<FormatLevel> asked = Decode<FormatLevel>(request.body);
-  if (self.body.gathers && asked && std::min(*asked, self.level) >= kFormatLevel5) {
-    *self.extension = DescribeNode(node, catalogs, NodeId{});
-  }
+  // This node could not join a cluster that the asker founds at an older level.
+  if (asked && *asked < kOldestLevel) self.body.gathers = false;
+  if (self.body.gathers && asked) *self.extension = DescribeNode(node, catalogs, NodeId{});
   return Success(Encode(self));
 }
 
@@ -63,11 +62,12 @@ void Gathering::Run() {
 
 void Gathering::OnAnswer(std::size_t asked, const RpcResponse& response) {
   Result<GatherResponse> answer = DecodeExtended<GatherResponse>(response);
+  if (answer && !answer->body.cluster && answer->level < kOldestLevel) answer = Errc::kImpossible;
   if (!answer) silent_.insert(node_->config.join[asked]);
   if (answer && answer->body.cluster) member_ = asked;
   const auto same = [&](const auto& known) { return known.body.token == answer->body.token; };
   if (answer && answer->body.gathers && std::none_of(present_.begin(), present_.end(), same)) {
-    level_ = std::clamp(answer->level, kFirstFormatLevel, level_);
+    level_ = std::min(answer->level, level_);
     present_.push_back(*std::move(answer));
   }
   if (--missing_ == 0) OnRound();
@@ -87,13 +87,6 @@ void Gathering::OnRound() {
 void Gathering::Found() {
   Outcome outcome{std::nullopt, level_};
   if (present_.size() < kFewestFounders) return done_(outcome);
-  if (level_ < kFormatLevel5) {
-    node_->Log(LogLevel::kWarn,
-               "at format level " + std::to_string(level_) +
-                   ", every shard starts with one replica, on this node; wait for "
-                   "/readyz?strict=true before writing data that must survive its loss");
-    return done_(outcome);
-  }
   std::ranges::sort(present_, Lower);
   for (std::size_t i = 1; i < present_.size(); ++i) {
     outcome.other_founders.push_back(*present_[i].extension);

@@ -2,7 +2,7 @@
 // told, again and again; once N different nodes, this one among them, answered in one round, the
 // lowest of them by (advertised address, token) founds the cluster, and the others join it. A node
 // is known by its token, the incarnation of its first disk: an address may be spelled in many ways.
-// From three nodes and format level 5 on, all those present are founders: the shards start with
+// From three nodes on, all those present are founders: the shards start with
 // their voters on them (rebalance/placement/founding.h). Worker 0 only.
 #pragma once
 
@@ -29,7 +29,7 @@ class Gathering : public std::enable_shared_from_this<Gathering> {
  public:
   struct Outcome {
     std::optional<std::size_t> member;  // the join address that has a cluster; none: found one
-    FormatLevel format_level = kFirstFormatLevel;  // the highest that all those present accept
+    FormatLevel format_level = kOldestLevel;  // the highest that all those present accept
     std::vector<rebalance::NodeRecord> other_founders = {};
   };
   using Done = std::function<void(Result<Outcome>)>;
@@ -51,7 +51,7 @@ class Gathering : public std::enable_shared_from_this<Gathering> {
   Instant deadline_;
   Done done_;
   std::vector<GatherResponse> present_;  // in this round, each once; this node is the first
-  FormatLevel level_ = kFirstFormatLevel;  // the lowest of theirs
+  FormatLevel level_ = kOldestLevel;     // the lowest of theirs
   std::size_t missing_ = 0;
   std::size_t logged_ = 0;
   std::set<std::string> silent_;  // the addresses that did not answer in this round

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "kv/base/check.h"
+#include "kv/upgrade/old_levels.h"
 
 namespace decree::node {
 namespace {
@@ -53,7 +54,7 @@ Status Catalog::DropClaim() { return disk_->DeleteMeta(kClaimKey); }
 Result<FormatLevel> Catalog::LoadFormatLevel() {
   const auto level = LoadFact<FormatLevel>(*disk_, kFormatLevelKey);
   if (!level) return level.error();
-  return level->value_or(kFirstFormatLevel);
+  return level->value_or(kUnrecordedLevel);
 }
 
 Status Catalog::SaveFormatLevel(FormatLevel level) {

@@ -27,6 +27,8 @@ class ControlContext : public NodeShared {
   }
 
   // ---- on the control executor only ----
+  FormatLevel directory_level = kOldestLevel;  // which peers must support; at least format_level
+  bool created = false;                        // the disks held no identity before this start
   void RunAfter(Duration delay, Task task) const {
     control_executor_->RunAt(control_executor_->Now() + delay, std::move(task));
   }

@@ -25,7 +25,6 @@ void MapCache::Offer(ShardMap map) {
   map_ = std::make_shared<const ShardMap>(std::move(map));
   node_.map_version = map_->version;
   node_.local_shards.Make(static_cast<std::uint32_t>(map_->shards.size()));
-  node_.old_clients.Follow(*map_);
   if (node_.config.watch) node_.config.watch->MapChanged(node_.node(), map_->version);
   on_changed_(*map_);
   node_.PostToWorkers([map = map_](Worker& worker) { worker.router().OfferMap(map); });
