@@ -108,8 +108,6 @@ declare -A tests=(
   [CACHE_SURVIVES_SPLIT]=${node}PublishedRowsTest.ACached*
   [BACKUP_READS_FOREIGN_ROWS]="$splits a_backup_holds_each_key_once"
   [FINALIZE_TURNS_SPLIT_ON]="$splits a_split_that_cannot_start"
-  [OLD_CLIENT_GETS_CHILDREN]="$old a_released_client_keeps"
-  [OLD_CLIENT_NOT_REFUSED]="$old a_released_client_keeps"
   [MAINTENANCE_KEEPS_VOTE]="build-bugs/tests/sim/sim_test --gtest_filter=TwoNodesScenarioTest.*"
   [REBUILT_WITHOUT_LOG]="$splits a_replica_from_before_the_split"
   [PLACEMENT_STAYS_AT_THREE]=${scenario/Split/Placement}FiveReplicas*

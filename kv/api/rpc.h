@@ -50,7 +50,6 @@ enum class RefusalCause : std::uint8_t {
   kMax = kReplicaBehind
 };
 
-// Protocol 4. kv/api/legacy_response.h translates it for older peers.
 struct ResponseInfo {
   RefusalCause cause = RefusalCause::kNone;
   bool others_active = false;    // of a bulk write: its node has just served another client

@@ -11,9 +11,6 @@
 
 namespace decree {
 
-// Clients of earlier protocols cannot follow a split.
-inline constexpr std::uint64_t kSplitProtocol = 3;
-
 // X3: the answer to a request that was meant for the shard as it was before a split. The request
 // was not executed.
 inline RpcResponse AsSplitRefusal(RpcResponse response, const ShardRange& range) {

@@ -330,10 +330,6 @@
       "a clock that jumps ahead expires all backups at once")                                     \
   BUG(FINALIZE_TURNS_SPLIT_ON, "test", "rebalance/placement/placement_format.cc",                 \
       "raising the format level turns splitting on (X21)")                                        \
-  BUG(OLD_CLIENT_GETS_CHILDREN, "test", "server/net/rpc/old_client.cc",                           \
-      "an old client gets the map with all shards (X22)")                                         \
-  BUG(OLD_CLIENT_NOT_REFUSED, "test", "server/net/rpc/old_client.cc",                             \
-      "an old client gets no final error from a shard that has split (X23)")                      \
   BUG(SICK_PEER_GETS_LEASES, "test", "server/node/group/lease_gate.cc",                           \
       "a leader grants read leases to a peer that is late or far")                                \
   BUG(REPAIR_TAKES_OLD_SNAPSHOT, "test", "server/node/repair/repair_controller.cc",               \

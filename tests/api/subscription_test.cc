@@ -2,7 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include "kv/api/legacy_response.h"
 #include "kv/api/watch_cursor.h"
 
 namespace decree {
@@ -28,20 +27,6 @@ TEST(WatchCursorTest, OnlyACursorOfAnotherClusterHasExpired) {
   EXPECT_EQ(TimeOfCursor(cursor, {7043}), kExpiredCursor);
   EXPECT_EQ(TimeOfCursor(kTime, {7043}), kTime) << "as earlier releases gave it out";
   EXPECT_EQ(TaggedCursor(kExpiredCursor, {7042}), kExpiredCursor);
-}
-
-TEST(LegacyResponseTest, EveryFactSurvivesAnOlderPeer) {
-  const std::vector<RpcResponse> responses = {
-      {.info = {{.format_level = kFormatLevel3}}},
-      {.info = {{.others_active = true}}},
-      {.code = Errc::kBusy, .detail = "reworded", .info = {{RefusalCause::kKeyLocked}}},
-      {.code = Errc::kBusy, .detail = "reworded", .info = {{RefusalCause::kReplicaBehind}}},
-      {.code = Errc::kBusy, .detail = "overloaded"}};
-  for (const RpcResponse& response : responses) {
-    const RpcResponse legacy = ToLegacyResponse(response);
-    EXPECT_EQ(*legacy.info, ResponseInfo());
-    EXPECT_EQ(InfoOfLegacyResponse(legacy), *response.info);
-  }
 }
 
 }  // namespace

@@ -15,10 +15,10 @@ namespace {
 // answers.
 class RemoteCourierTest : public ::testing::Test {
  protected:
-  void Connect(std::uint64_t protocol) {
+  void Connect() {
     server_ = std::make_unique<test::FakeServer>(
         [this](const RpcRequest& request, const auto& respond) { respond(Answer(request)); },
-        ClusterId{77}, Hello{.newest = protocol});
+        ClusterId{77});
     calls_ = std::make_unique<NodeCalls>(std::vector{server_->address()});
     ASSERT_TRUE(calls_->FetchMap(60s));
   }
@@ -37,7 +37,7 @@ class RemoteCourierTest : public ::testing::Test {
       return test::FakeServer::Ok(Encode(map));
     }
     const RelayedCall call = Decode<RelayedCall>(request.body).value();
-    ++(call.request.method == Method::kGetMap ? probes_ : relayed_);
+    if (call.request.method != Method::kGetMap) ++relayed_;
     if (!node_2_is_up_) return {.code = Errc::kUnavailable};
     return test::FakeServer::Ok("node " + ToString(call.to) + " " + call.request.body);
   }
@@ -45,41 +45,34 @@ class RemoteCourierTest : public ::testing::Test {
   boost::asio::io_context io_;
   boost::asio::ip::tcp::acceptor mute_{io_, {boost::asio::ip::make_address("127.0.0.1"), 0}};
   std::atomic<bool> node_2_is_up_{true};
-  std::atomic<int> probes_{0};
   std::atomic<int> relayed_{0};
   std::unique_ptr<test::FakeServer> server_;
   std::unique_ptr<NodeCalls> calls_;
 };
 
 TEST_F(RemoteCourierTest, AnEndpointThatIsTheNodeIsUsedDirectly) {
-  Connect(1);
+  Connect();
   EXPECT_EQ(Read(1).body, "local key");
 }
 
 TEST_F(RemoteCourierTest, CallsAreRelayedOnlyWhileTheEndpointReachesTheNode) {
-  Connect(kClientRelayProtocol);
+  Connect();
   EXPECT_EQ(Read(2, 100).body, "node 2 key");
   node_2_is_up_ = false;
   EXPECT_EQ(Read(2, 3).code, Errc::kUnavailable);
   EXPECT_EQ(relayed_, 2);
 }
 
-TEST_F(RemoteCourierTest, AnOldNodeIsNotAskedToRelay) {
-  Connect(1);
-  EXPECT_EQ(Read(2, 3).code, Errc::kUnavailable);
-  EXPECT_EQ(probes_ + relayed_, 0);
-}
-
 // Waiting for the first endpoint would end in kUnavailable, because a call is made once.
 TEST_F(RemoteCourierTest, ACallForAnyNodePassesAnEndpointThatNeverGreets) {
-  Connect(kClientRelayProtocol);
+  Connect();
   const std::string frozen = "127.0.0.1:" + std::to_string(mute_.local_endpoint().port());
   NodeCalls calls({frozen, server_->address()});
   EXPECT_EQ(calls.Call(NodeId{}, {Method::kRead, ShardId{1}, 60'000, "key"}).body, "local key");
 }
 
 TEST_F(RemoteCourierTest, EndpointsOfTwoClustersAreRefusedUntilOneHasGone) {
-  Connect(kClientRelayProtocol);
+  Connect();
   auto other = std::make_unique<test::FakeServer>(
       [](const RpcRequest&, const auto& respond) { respond(test::FakeServer::Ok("other")); },
       ClusterId{78});

@@ -4,7 +4,6 @@
 
 #include "kv/api/call_frame.h"
 #include "kv/api/hello.h"
-#include "kv/api/legacy_response.h"
 #include "kv/api/relay.h"
 #include "kv/auth/token.h"
 #include "kv/base/check.h"
@@ -216,7 +215,6 @@ void Link::OnResponse(std::string_view payload) {
   std::uint64_t id = 0;
   RpcResponse response;
   if (!ParseCallFrame(payload, &id, &response)) return OnForeignBytes();
-  if (protocol_ < kResponseInfoProtocol) *response.info = InfoOfLegacyResponse(response);
   // The request may well succeed with a token that has replaced the one that it was sent under.
   if (response.code == Errc::kUnauthorized) {
     shared_->keys.RefreshToken();

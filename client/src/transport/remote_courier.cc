@@ -177,7 +177,7 @@ Link* RemoteCourier::RelayEndpoint() {
   Link* found = nullptr;
   for (const std::string& endpoint : endpoints_) {
     Link& link = LinkTo(endpoint);
-    if (!link.open() || link.protocol() < kClientRelayProtocol) continue;
+    if (!link.open()) continue;
     if (!link.silent()) return &link;
     found = &link;
   }

@@ -6,14 +6,11 @@
 
 #include "kv/api/call_frame.h"
 #include "kv/api/command.h"
-#include "kv/api/legacy_response.h"
 #include "kv/api/relay.h"
-#include "kv/api/split.h"
 #include "kv/base/cluster_name.h"
 #include "server/net/auth/access.h"
 #include "server/net/http/handlers/http_snapshot.h"
 #include "server/net/rpc/client_relay.h"
-#include "server/net/rpc/old_client.h"
 #include "server/net/rpc/peer.h"
 
 namespace decree::net {
@@ -29,7 +26,6 @@ constexpr std::size_t kStrangersFrame = std::size_t{64} << 10;  // until he has 
 constexpr char kTokenUnknown[] = "the token is unknown";
 constexpr std::size_t kOutboxBytes = std::size_t{64} << 20;
 constexpr Duration kHalfFrame = 10s;  // a request whose next bytes take longer is given up
-constexpr Duration kReportOldClientEvery = 60s;
 constexpr std::size_t kSlowReaderBytes = std::size_t{8} << 20;  // unread answers: read no requests
 // Lower than over HTTP, because one connection may have kMaxUnanswered requests in progress.
 constexpr std::size_t kSmallNativeWriteBytes = std::size_t{2} << 10;
@@ -165,7 +161,6 @@ void NativeSession::OnHello(const Frame& frame) {
                  " but presented no node certificate");
   }
   hello_ = *hello;
-  protocol_ = *protocol;
   greeted_ = true;
   if (on_peer_ && IsPeer()) on_peer_(hello_.node);
   if (crowded_ && !IsPeer()) {
@@ -231,17 +226,10 @@ void NativeSession::OnRequest(const Frame& frame) {
     ++unanswered_;
     return Refuse(id, Errc::kUnavailable, node::kAwaitsRestore);
   }
-  const bool old_client = !peer && protocol_ < kSplitProtocol && IsShardCall(request.method);
-  if (old_client && worker_.Now() - reported_old_at_ >= kReportOldClientEvery) {
-    reported_old_at_ = worker_.Now();
-    door_.OnOldClient(remote_);
-  }
   if (TraitsOf(request.method).load == MethodTraits::Load::kPoll && !draining_) {
     return OnWatch(id, std::move(request), relay_to);
   }
   ++unanswered_;
-  const auto checked = !peer && protocol_ < kSplitProtocol ? ShardCheckedBy(request) : std::nullopt;
-  if (checked && door_.HasSplit(*checked)) return Reply(id, RefuseOldClient(*checked));
   if (unanswered_ > kMaxUnansweredPeer && peer) {
     return Refuse(id, Errc::kBusy, "too many pending requests from this peer");
   }
@@ -292,7 +280,7 @@ void NativeSession::Serve(PendingRequest pending) {
                   [self = shared_from_this(), id = pending.id, method, reads = pending.reads_values,
                    memory = std::move(pending.reservation)](const RpcResponse& response) mutable {
                     if (reads) self->read_size_.OnResponse(response.body.size());
-                    self->Answer(id, method, response);
+                    self->Reply(id, response);
                     memory.reset();
                     if (!IsBetweenNodes(method)) --self->serving_;
                   });
@@ -315,19 +303,8 @@ void NativeSession::OnWatch(std::uint64_t id, RpcRequest&& request, NodeId relay
         if (pass.token && !self->guard_->StillAdmits(pass)) {
           return self->Refuse(id, Errc::kUnauthorized, kTokenUnknown);
         }
-        self->Answer(id, Method::kWatch, response);
+        self->Reply(id, response);
       });
-}
-
-void NativeSession::Answer(std::uint64_t id, Method method, const RpcResponse& response) {
-  if (protocol_ < kResponseInfoProtocol && *response.info != ResponseInfo()) {
-    return Answer(id, method, ToLegacyResponse(response));
-  }
-  if (protocol_ < kSplitProtocol) {
-    if (const auto translated = TranslateForOldClient(method, response))
-      return Reply(id, *translated);
-  }
-  Reply(id, response);
 }
 
 void NativeSession::Refuse(std::uint64_t id, Errc code, std::string detail) {

@@ -52,8 +52,6 @@ class NativeSession final : public FrameLink::Owner,
   void OnWatch(std::uint64_t id, RpcRequest&& request, NodeId relay_to);
   void OnConsensus(const Frame& frame);
   void Reply(std::uint64_t id, const RpcResponse& response);     // any thread
-  void Answer(std::uint64_t id, Method method,
-              const RpcResponse& response);                      // the door's; likewise
   void Refuse(std::uint64_t id, Errc code, std::string detail);  // instead of asking the door
   bool IsPeer() const;
   bool IsStranger() const;  // it may ask for nothing
@@ -78,9 +76,7 @@ class NativeSession final : public FrameLink::Owner,
   bool greeted_ = false;
   bool claims_ = false;                      // it has sent FrameType::kClaim
   Hello hello_;                              // the other side's
-  std::atomic<std::uint64_t> protocol_ = 0;  // of all frames after it
   Instant heard_;
-  Instant reported_old_at_{INT64_MIN / 2};
   std::string remote_;
   std::optional<TokenHash> token_;              // the client's, if the guard takes any
   std::optional<Access> access_;                // Guard::With or Without, where it asks...

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "kv/api/legacy_response.h"
 #include "kv/base/cluster_name.h"
 #include "kv/base/period.h"
 
@@ -256,8 +255,7 @@ void Peer::OnHello(const Frame& frame) {
 }
 
 // The process at a member's address may be that member after the loss of its data, so it is told
-// (founder_guard.h). That takes a second connection: releases before 0.4.0 reject the frame, so it
-// cannot precede every Hello.
+// (founder_guard.h). That takes a second connection, because the frame precedes the Hello.
 void Peer::OnOtherCluster(ClusterId theirs, ClusterId ours) {
   const bool claim = node_ && !claims_;
   if (claims_) claim_at_ = worker_.Now() + kClaimAgainAfter;
@@ -276,7 +274,6 @@ void Peer::OnResponse(const Frame& frame) {
   std::uint64_t id = 0;
   RpcResponse response;
   if (!ParseCallFrame(frame.payload, &id, &response)) return CloseLink("malformed response");
-  if (protocol_ < kResponseInfoProtocol) *response.info = InfoOfLegacyResponse(response);
   Pending pending;
   if (TakeCall(id, &pending)) Answer(std::move(pending), std::move(response));
 }

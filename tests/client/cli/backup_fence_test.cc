@@ -68,17 +68,5 @@ TEST_F(BackupFenceTest, ACutCountsOnlyIfItsFenceHasHeld) {
   }
 }
 
-TEST(BackupSourceTest, AReleasedNodeSaysInWordsThatItsReplicaIsBehind) {
-  const auto refuse = [](const auto& /*request*/, const auto& respond) {
-    respond({Errc::kBusy, "replica has applied slot 1 but the backup needs slot 2; retry later"});
-  };
-  for (const std::uint64_t protocol : {3U, 4U}) {
-    const test::FakeServer server(refuse, ClusterId{77}, {.newest = protocol});
-    const RpcResponse response =
-        client::NodeCalls({server.address()}).Call({}, {.timeout_ms = 60'000});
-    EXPECT_EQ(response.info->cause == RefusalCause::kReplicaBehind, protocol == 3);
-  }
-}
-
 }  // namespace
 }  // namespace decree::bulk
