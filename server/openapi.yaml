@@ -704,7 +704,7 @@ paths:
             schema:
               type: object
               properties:
-                force: {type: [boolean, 'null'], description: Split although a client library that cannot follow was served within the last day}
+                force: {type: [boolean, 'null'], deprecated: true, description: Has no effect}
                 during_sweep: {type: [boolean, 'null'], description: 'From format level 4, split although the shard is `sweeping`. One compaction then serves both splits'}
       responses:
         '202':

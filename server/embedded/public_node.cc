@@ -187,10 +187,9 @@ Result<std::uint64_t> Node::MoveShard(std::uint32_t shard, std::uint32_t from_no
   return MoveIdOf(Administer(client(), "POST", "/v1/admin/moves", json::serialize(body)));
 }
 
-Result<std::uint64_t> Node::SplitShard(std::uint32_t shard, bool force) {
+Result<std::uint64_t> Node::SplitShard(std::uint32_t shard) {
   const std::string target = "/v1/admin/shards/" + std::to_string(shard) + ":split";
-  const json::object body{{"force", force}};
-  return MoveIdOf(Administer(client(), "POST", target, json::serialize(body)));
+  return MoveIdOf(Administer(client(), "POST", target));
 }
 
 Status Node::WaitForMove(std::uint64_t move, std::chrono::milliseconds timeout) {

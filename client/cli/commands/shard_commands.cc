@@ -59,14 +59,13 @@ struct ShardArgs {
   std::string to;
   std::uint32_t count = 0;
   bool watch = false;
-  bool force = false;
 };
 
 int ShardSplit(Context& context, const ShardArgs& args) {
-  if (args.count != 0) return SplitTo(context, {args.count, args.force, args.watch});
+  if (args.count != 0) return SplitTo(context, {args.count, args.watch});
   int exit = kExitOk;
-  const auto move = context.Admin("POST", "/v1/admin/shards/" + args.shard + ":split",
-                                  json::object{{"force", args.force}}, &exit);
+  const auto move =
+      context.Admin("POST", "/v1/admin/shards/" + args.shard + ":split", json::value(), &exit);
   return move ? ReportStartedMove(context, *move, args.watch) : exit;
 }
 
@@ -82,8 +81,6 @@ void AddShardSplit(CLI::App* group, Context& context) {
   split->add_flag("--watch", args->watch,
                   "Show progress until the split ends. Exit with status 1 if it is rolled back. "
                   "With --to, also wait until the disk space is free again.");
-  split->add_flag("--force", args->force,
-                  "Split although client libraries that cannot follow were served within a day.");
   split->callback([&context, args] {
     if (args->shard.empty() && args->count == 0) throw CLI::RequiredError("SHARD or --to");
     context.run = [args](Context& c) { return ShardSplit(c, *args); };

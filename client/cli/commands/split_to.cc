@@ -36,7 +36,6 @@ class SplitRun {
       if (!listed) return listed.error();
       const json::array& shards = List(*listed, "shards");
       shards_ = shards.size();
-      for (const json::value& shard : shards) compacts_ |= At(shard, "compacting") == true;
       if (shards_ >= options_.target && !options_.watch) return {};
       const std::vector<std::uint32_t> chosen = ChooseSplits(SizesOf(shards), options_.target);
       const json::value* awaited = FindAwaited(shards, chosen);
@@ -119,8 +118,7 @@ class SplitRun {
   // The id of the move. Empty: try again, unless the number of shards changes.
   Result<std::string> Start(std::uint32_t shard) {
     const std::string name = "shard " + std::to_string(shard);
-    json::object request{{"force", options_.force}};
-    if (compacts_) request["during_sweep"] = true;  // which earlier releases would refuse
+    const json::object request{{"during_sweep", true}};
     const auto reply =
         context_.db().Admin("POST", "/v1/admin/shards/" + std::to_string(shard) + ":split",
                             JsonText(request), context_.timeout());
@@ -184,7 +182,6 @@ class SplitRun {
   std::size_t shards_ = 0;
   std::map<std::uint32_t, Half> halves_;  // that this run has made
   json::array moves_;
-  bool compacts_ = false;  // the cluster is known to be at format level 4
   std::optional<PollClock::time_point> refused_since_;
   std::optional<AdminReply> refusal_;
   std::string shown_;

@@ -21,7 +21,6 @@ std::vector<std::uint32_t> ChooseSplits(const std::vector<ShardSize>& shards, st
 
 struct SplitToOptions {
   std::uint32_t target = 0;
-  bool force = false;
   bool watch = false;  // also wait until the last halves are counted and compacted
 };
 

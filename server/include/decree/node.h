@@ -141,9 +141,8 @@ class Node {
   // Starts moving a replica of the shard from one node to another, live. Returns the move's id.
   Result<std::uint64_t> MoveShard(std::uint32_t shard, std::uint32_t from_node,
                                   std::uint32_t to_node, MoveDisks disks = {});
-  // Starts splitting the shard in two, live. Returns the move's id. `force`: although a client
-  // library that cannot follow a split was served within the last day.
-  Result<std::uint64_t> SplitShard(std::uint32_t shard, bool force = false);
+  // Starts splitting the shard in two, live. Returns the move's id.
+  Result<std::uint64_t> SplitShard(std::uint32_t shard);
   // Waits until a move or split is done. kConflict: it was rolled back, and the detail says why.
   // kDeadlineExceeded: it is still running.
   Status WaitForMove(std::uint64_t move, std::chrono::milliseconds timeout);
