@@ -47,8 +47,7 @@ std::string CountAndDigest(const RecordTotals& totals) {
 }
 
 bool HasItsExpiry(const RestoredCopy& copy, const BackupRecord& record) {
-  if (!copy.expires_at_ms) return false;
-  const auto [early, late] = std::minmax(*copy.expires_at_ms, record.expires_at_ms);
+  const auto [early, late] = std::minmax(copy.expires_at_ms, record.expires_at_ms);
   return early == 0 ? late == 0 : late - early <= kExpiryToleranceMs;
 }
 

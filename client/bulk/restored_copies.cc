@@ -107,8 +107,7 @@ class GroupSearch {
         StartOperation(db_, ToOperation(std::move(range), search_.timeout)).get();
     if (page.code != Errc::kOk) return detail::ToError(page);
     for (const ScanRow& row : page.scan.rows) {
-      window_.emplace(RecordSum::Of(row.key, row.value).high,
-                      page.lacks_expiries ? std::nullopt : std::optional(row.expires_at_ms));
+      window_.emplace(RecordSum::Of(row.key, row.value).high, row.expires_at_ms);
       if (row.version <= VersionAt(backup_.manifest().begun_ms)) foreign_ = true;
     }
     if (!page.scan.rows.empty()) last_key_ = std::max(last_key_, page.scan.rows.back().key);
@@ -146,7 +145,7 @@ class GroupSearch {
   const std::size_t page_rows_;
   std::multimap<std::string, ShardId> unread_;  // roots with more rows, by the last key read
   // The expiry of each row, by the digest of its key and value.
-  FlatMap<std::uint64_t, std::optional<WallMs>> window_;
+  FlatMap<std::uint64_t, WallMs> window_;
   std::string last_key_;  // the highest that was read
   bool foreign_ = false;  // a key is older than the backup
 };

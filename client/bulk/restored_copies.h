@@ -19,7 +19,7 @@ inline std::uint64_t VersionAt(std::uint64_t wall_ms) { return wall_ms * kVersio
 
 // A key of the cluster with the value that it has in the backup, and a version from after it.
 struct RestoredCopy {
-  std::optional<std::uint64_t> expires_at_ms;  // 0: never; none: release 0.1.0 does not tell
+  std::uint64_t expires_at_ms = 0;  // 0: never
   RecordSum sum;
 };
 

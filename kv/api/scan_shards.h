@@ -68,7 +68,7 @@ struct ScanShardsRequest {
   bool reverse = false;               // from `end` down to `start`
   bool count_only = false;            // the pages have no rows, and the node chooses their length
   TrailingVector<Depth> depths = {};  // of each shard; empty: none has split
-  // A count also sums the records. It needs `depths`. Releases before 0.6.0 refuse the request.
+  // A count also sums the records. It needs `depths`.
   Trailing<bool> with_sum = {};
 
   Depth DepthAt(std::size_t index) const { return depths.empty() ? 0 : depths[index]; }

@@ -1,7 +1,6 @@
-// The cursors that watchers see. Inside Decree a position is a watch time in milliseconds, and
-// below format level 4 that is also the cursor. From level 4 on, a cursor is that time in
-// microseconds, whose last three digits are derived from the cluster's id. It stays below 2^53,
-// because programs may keep it in a double.
+// The cursors that watchers see. Inside Decree a position is a watch time in milliseconds. A cursor
+// is that time in microseconds, whose last three digits are derived from the cluster's id. It stays
+// below 2^53, because programs may keep it in a double.
 #pragma once
 
 #include <cstdint>

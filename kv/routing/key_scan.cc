@@ -214,12 +214,7 @@ Status KeyScan::Take(const ScanShardsRequest& request, ScanShardsResult result) 
 void KeyScan::TakePage(Shard& shard, ShardPage page) {
   for (ScanRow& row : page.rows) {
     if (!order_.KeyPrecedes(row.key, cut_)) break;
-    if (count_only_) {
-      ++count_;  // Method::kScan cannot count
-      if (range_.with_sum) sum_.Add(RecordSum::Of(row.key, row.value));
-    } else {
-      Keep(std::move(row));
-    }
+    Keep(std::move(row));
   }
   count_ = (DECREE_BUG(COUNT_KEEPS_LAST_PAGE) ? 0 : count_) + page.count;
   if (!page.next) return;
@@ -267,36 +262,7 @@ Operation ToOperation(KeyRange range, Duration timeout, OperationKind kind) {
   return operation;
 }
 
-// Its result does not name the next key, so one more row shows that the shard has passed the cut.
-ScanRequest ToScanRequest(const ScanShardsRequest& request) {
-  DECREE_CHECK(request.shards.size() == 1);
-  return {request.prefix, KeyBelow(std::max(request.start, request.shards.front().start)),
-          request.max_rows_per_shard + 1, request.consistency};
-}
-
-ScanShardsResult ToScanShardsResult(const ScanShardsRequest& request, ScanResult result) {
-  ScanShardsResult converted;
-  ShardPage& page = converted.pages.emplace_back();
-  if (!result.complete) {
-    page.next = result.rows.empty() ? std::max(request.start, request.shards.front().start)
-                                    : KeyAbove(result.rows.back().key);
-  }
-  page.rows = std::move(result.rows);
-  return converted;
-}
-
 bool NamesOneShard(const std::string& prefix) { return HashedPart(prefix).size() < prefix.size(); }
-
-// Among keys of up to kMaxKeyBytes bytes there is a next lower one.
-std::string KeyBelow(std::string start) {
-  if (start.empty()) return start;
-  const auto last = static_cast<unsigned char>(start.back());
-  start.pop_back();
-  if (last == 0) return start;
-  start.push_back(static_cast<char>(last - 1));
-  start.resize(kMaxKeyBytes, '\xFF');
-  return start;
-}
 
 void NarrowToTag(KeyRange& range) {
   if (range.shard || NamesOneShard(range.prefix)) return;

@@ -148,15 +148,8 @@ class KeyScan {
 Operation ToOperation(KeyRange range, Duration timeout,
                       OperationKind kind = OperationKind::kScanRange);
 
-// A request for one shard as Method::kScan, which release 0.1.0 serves, and its result.
-ScanRequest ToScanRequest(const ScanShardsRequest& request);
-ScanShardsResult ToScanShardsResult(const ScanShardsRequest& request, ScanResult result);
-
 // With a whole {tag} in the prefix, every key that starts so is in one shard.
 bool NamesOneShard(const std::string& prefix);
-
-// The greatest key below `start`; empty if there is none: all keys are at or above it.
-std::string KeyBelow(std::string start);
 
 // Extends the prefix by what `start` and `end` have in common, if only that names one shard.
 void NarrowToTag(KeyRange& range);

@@ -111,9 +111,8 @@ struct OperationResult {
   std::shared_ptr<const ShardRanges> ranges =
       nullptr;                 // with kStaleMap: what has become of the shard
   bool others_active = false;  // of a bulk write: its node has just served another client
-  RefusalCause cause = RefusalCause::kNone;  // of the last refusal
-  bool lacks_expiries = false;               // scan range: it may have met a node of release 0.1.0
-  RecordSum sum = {};                        // count, if it was asked for
+  RefusalCause cause = RefusalCause::kNone;                  // of the last refusal
+  RecordSum sum = {};                                        // count, if it was asked for
   std::shared_ptr<const ReadSnapshotId> snapshot = nullptr;  // take snapshot
 };
 // By reference, as a result is large and passes through several hands.

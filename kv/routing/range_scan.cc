@@ -12,17 +12,6 @@
 namespace decree {
 namespace {
 
-// How long to scan shard by shard after meeting a node of release 0.1.0.
-constexpr Duration kPerShardScansFor = 60s;
-
-constexpr char kNoReverseScans[] =
-    "a node runs release 0.1.0, which cannot scan in reverse: upgrade all nodes";
-
-// Release 0.1.0 refuses the method as unknown, or as forbidden for a token with a prefix.
-bool MayBeUnknownMethod(Errc code) {
-  return code == Errc::kInvalidArgument || code == Errc::kUnauthorized;
-}
-
 // Equal for shards with the same voters, and never a node's id. A collision only costs a retry.
 std::uint64_t VotersKey(const ShardEntry& entry) {
   std::uint64_t key = 0;
@@ -34,15 +23,14 @@ std::uint64_t VotersKey(const ShardEntry& entry) {
 
 }  // namespace
 
-RangeScan::RangeScan(OperationRunner& runner, const Operation& scan, Instant& per_shard_until)
+RangeScan::RangeScan(OperationRunner& runner, const Operation& scan)
     : CompositeOperation(runner, scan.timeout),
       range_(scan.range),
       snapshot_(scan.snapshot),
       count_only_(scan.kind == OperationKind::kCount),
       began_(runner.executor().Now()),
       timeout_(scan.timeout),
-      retry_(scan.retry),
-      per_shard_until_(per_shard_until) {
+      retry_(scan.retry) {
   DECREE_CHECK(count_only_ || scan.kind == OperationKind::kScanRange);
 }
 
@@ -68,14 +56,13 @@ void RangeScan::Begin() {
   NarrowToTag(range);
   if (count_only_) {
     range.limit = kMaxScanRows;
-    // Release 0.1.0 scans forward only, and the number is the same.
+    // The number is the same in both directions.
     if (range.reverse) {
       range.end = ScanOrder{true}.Later(range.end, range.after);
       range.after.clear();
     }
     range.reverse = false;
   }
-  per_shard_ = !snapshot_ && !range.reverse && runner().executor().Now() < per_shard_until_;
   keys_ = std::make_unique<KeyScan>(std::move(range), roots, count_only_);
   keys_->finished() ? FinishLater(Errc::kOk) : Continue();
 }
@@ -84,7 +71,6 @@ void RangeScan::OnEnd(OperationResult& result) {
   if (!keys_) return;
   result.count = keys_->count();
   result.sum = keys_->sum();
-  result.lacks_expiries = per_shard_;
   if (result.code == Errc::kOk) result.scan = keys_->TakeResult();
 }
 
@@ -95,10 +81,9 @@ void RangeScan::Continue() {
     const auto send = [&](OperationCallback done) {
       return runner().caller().Send(std::move(part), std::move(done));
     };
-    StartPart(send,
-              [this, request = *std::move(next), per_shard = per_shard_](OperationResult&& result) {
-                OnPages(request, per_shard, std::move(result));
-              });
+    StartPart(send, [this, request = *std::move(next)](OperationResult&& result) {
+      OnPages(request, std::move(result));
+    });
   }
   if (keys_->finished()) Finish(std::move(served_));
 }
@@ -115,7 +100,7 @@ KeyScan::Haste RangeScan::HasteNow() const {
 std::optional<std::uint64_t> RangeScan::RouteOf(ShardId shard) const {
   if (snapshot_) return snapshot_->ViewOf(shard).holder.value;
   const ShardEntry* entry = table().EntryOf(shard);
-  if (per_shard_ || entry == nullptr) return std::nullopt;
+  if (entry == nullptr) return std::nullopt;
   const NodeId local = runner().caller().courier().LocalReplica(shard, range_->consistency);
   if (local) return local.value;
   const NodeId leader = table().LeaderOf(shard).node;
@@ -125,39 +110,20 @@ std::optional<std::uint64_t> RangeScan::RouteOf(ShardId shard) const {
 
 ShardRequestPtr RangeScan::MakeRequest(const ScanShardsRequest& request) const {
   const Duration timeout = TimesEachRequest() ? timeout_ : TimeLeft();
-  if (!per_shard_) {
-    ShardRequestPtr scan = MakeScanShardsRequest(request, timeout, retry_);
-    if (!snapshot_) return scan;
-    return AsOf(*snapshot_, request.shards.front().shard, std::move(scan));
-  }
-  return MakeScanRequest({.consistency = request.consistency,
-                          .shard = request.shards.front().shard,
-                          .scan = ToScanRequest(request),
-                          .timeout = timeout,
-                          .retry = retry_,
-                          .depth = request.DepthAt(0)});
+  ShardRequestPtr scan = MakeScanShardsRequest(request, timeout, retry_);
+  if (!snapshot_) return scan;
+  return AsOf(*snapshot_, request.shards.front().shard, std::move(scan));
 }
 
-void RangeScan::OnPages(const ScanShardsRequest& request, bool per_shard,
-                        OperationResult&& result) {
-  const bool refused = !per_shard && !snapshot_ && MayBeUnknownMethod(result.code);
-  if (refused) per_shard_ = refused_ = true;
-  if (result.code == Errc::kStaleMap) SOMETIMES(scan_follows_a_split);
-  if (refused || result.code == Errc::kStaleMap) {
+void RangeScan::OnPages(const ScanShardsRequest& request, OperationResult&& result) {
+  if (result.code == Errc::kStaleMap) {
+    SOMETIMES(scan_follows_a_split);
     keys_->Retry(request);
     return Continue();
   }
   if (result.code != Errc::kOk) {
     result.shard = result.last_shard = request.shards.front().shard;
     return Finish(std::move(result));
-  }
-  if (per_shard) {
-    // Only now is it certain that the method was refused, and not the range or the token.
-    if (refused_ && !range_->with_sum)
-      per_shard_until_ = runner().executor().Now() + kPerShardScansFor;
-    if (request.reverse) return Finish(FailedOperation({Errc::kImpossible, kNoReverseScans}));
-    result.scan_shards = ToScanShardsResult(request, std::move(result.scan));
-    result.scan_shards.pages.front().epoch = result.epoch;
   }
   NoteServers(request, result);
   keys_->Hurry(HasteNow());

@@ -13,9 +13,7 @@ namespace decree {
 
 class RangeScan final : public CompositeOperation {
  public:
-  // All scans of a runner share `per_shard_until`. Until then they ask each shard separately,
-  // because one of them has met a node of release 0.1.0.
-  RangeScan(OperationRunner& runner, const Operation& scan, Instant& per_shard_until);
+  RangeScan(OperationRunner& runner, const Operation& scan);
 
  private:
   void Begin() override;
@@ -26,7 +24,7 @@ class RangeScan final : public CompositeOperation {
   KeyScan::Haste HasteNow() const;
   std::optional<std::uint64_t> RouteOf(ShardId shard) const;
   ShardRequestPtr MakeRequest(const ScanShardsRequest& request) const;
-  void OnPages(const ScanShardsRequest& request, bool per_shard, OperationResult&& result);
+  void OnPages(const ScanShardsRequest& request, OperationResult&& result);
   void NoteServers(const ScanShardsRequest& request, const OperationResult& result);
 
   const std::shared_ptr<const KeyRange> range_;
@@ -35,10 +33,7 @@ class RangeScan final : public CompositeOperation {
   const Instant began_;
   const Duration timeout_;
   const RetryPolicy retry_;
-  Instant& per_shard_until_;
   std::unique_ptr<KeyScan> keys_;  // null until it has begun
-  bool per_shard_ = false;         // uses Method::kScan
-  bool refused_ = false;           // because a node refused Method::kScanShards
   OperationResult served_;         // the shards and the node that have responded
 };
 

@@ -129,8 +129,7 @@ class Router::Runner final : public OperationRunner {
       }
       case OperationKind::kScanRange:
       case OperationKind::kCount:
-        return Run(std::make_shared<RangeScan>(*this, operation, per_shard_scans_until_),
-                   std::move(done));
+        return Run(std::make_shared<RangeScan>(*this, operation), std::move(done));
       case OperationKind::kDeleteRange:
         return Run(std::make_shared<RangeDelete>(*this, operation), std::move(done));
       case OperationKind::kWatch:
@@ -203,7 +202,6 @@ class Router::Runner final : public OperationRunner {
   std::map<std::uint64_t, std::shared_ptr<CompositeOperation>> composites_;
   std::uint64_t last_composite_ = kCompositeBit;
   std::size_t composite_bytes_ = 0;
-  Instant per_shard_scans_until_;
   bool closed_ = false;
 };
 

@@ -217,30 +217,21 @@ class PollRequest final : public ShardRequest {
   PollRequest(ShardAtDepth shard, WatchRequest poll, Duration timeout)
       : ShardRequest({DeliveryMode::kPoll, timeout, {}, poll.prefix.size()}),
         shard_(shard),
-        poll_(std::move(poll)) {}
+        poll_(std::move(poll)) {
+    *poll_.with_expiries = true;
+    *poll_.with_times = true;
+  }
 
   // The depth was taken from this table. It is higher only if unsafe recovery has undone a split.
   Destination Locate(RoutingTable& table) override {
-    *poll_.with_expiries = table.format_level() >= kFormatLevel3;
-    *poll_.with_times = table.format_level() >= kFormatLevel5;
     return {.shard = shard_.id, .has_split = table.ranges()->DepthOf(shard_.id) != shard_.depth};
   }
   void Encode(const SessionRef& /*session*/, RpcRequest& attempt) const override {
-    WatchRequest poll = poll_;
-    poll.wait_ms = static_cast<std::uint64_t>(HoldTime(attempt).count());
     attempt.method = Method::kWatch;
-    attempt.body = decree::Encode(poll);
+    attempt.body = decree::Encode(poll_);
   }
   bool Decode(const std::string& body, OperationResult& result) const override {
     return DecodeBody(body, result.poll);
-  }
-  // Half of the time is left to ask another node. The time of earlier attempts counts, so that a
-  // failover does not look like a node that is cut off.
-  milliseconds HoldTime(const RpcRequest& attempt) const override {
-    const auto timeout_ms = static_cast<std::uint64_t>(delivery().timeout / 1ms);
-    const std::uint64_t spent_ms = timeout_ms - std::min(timeout_ms, attempt.timeout_ms);
-    const std::uint64_t left_ms = poll_.wait_ms - std::min(poll_.wait_ms, spent_ms);
-    return milliseconds(std::min(left_ms, attempt.timeout_ms / 2));
   }
 
  private:

@@ -50,14 +50,5 @@ TEST_F(CallerFirstContactTest, LimitedAttemptsAreNotSpentEarly) {
   EXPECT_EQ(BetweenCalls(0), CallerOptions{}.attempt_timeout);
 }
 
-TEST_F(CallerFirstContactTest, ARepeatedPollDoesNotWaitForEventsAgain) {
-  RoutingTable table(executor_, courier_, {});
-  const auto caller = std::make_shared<Caller>(executor_, courier_, table, CallerOptions{});
-  caller->Send(MakePollRequest({}, {.wait_ms = 5000}, 15s), nullptr);
-  executor_.RunFor(8s);
-  EXPECT_GT(Decode<WatchRequest>(courier_.calls.at(0).request.body).value().wait_ms, 4990U);
-  EXPECT_EQ(Decode<WatchRequest>(courier_.calls.at(1).request.body).value().wait_ms, 0U);
-}
-
 }  // namespace
 }  // namespace decree

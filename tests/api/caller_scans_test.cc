@@ -16,15 +16,8 @@ class CallerScansTest : public CallerTest {
   static ScanRow RowOf(ShardId shard) { return {"k" + ToString(shard), "v", 1}; }
 
   RpcResponse Answer(const SeenCall& call) const {
-    const ShardId first = call.request.shard;
     RpcResponse response = Serves(call);
-    if (call.request.method == Method::kScan) {
-      if (scan_error_ != Errc::kOk) return Refuses(scan_error_);
-      if (call.node != LeaderOf(first)) return Refuses(Errc::kNotLeader, LeaderOf(first));
-      response.body = Encode(ScanResult{{RowOf(first)}, true});
-      return response;
-    }
-    if (method_error_ != Errc::kOk) return Refuses(method_error_);
+    if (error_ != Errc::kOk) return Refuses(error_);
     const auto request = Decode<ScanShardsRequest>(call.request.body).value();
     ScanShardsResult result;
     for (const ShardPosition& position : request.shards) {
@@ -50,13 +43,8 @@ class CallerScansTest : public CallerTest {
     courier_.calls.clear();
     return Do(ToOperation(std::move(range), 2s));
   }
-  std::size_t Sent(Method method) const {
-    return std::ranges::count_if(
-        courier_.calls, [method](const SeenCall& call) { return call.request.method == method; });
-  }
 
-  Errc method_error_ = Errc::kOk;  // of Method::kScanShards
-  Errc scan_error_ = Errc::kOk;    // of Method::kScan
+  Errc error_ = Errc::kOk;  // of every request
   std::optional<ShardId> damaged_;
 };
 
@@ -82,27 +70,6 @@ TEST_F(CallerScansTest, AShardThatCannotBeReadFailsTheScanWithItsError) {
   EXPECT_EQ(result.code, Errc::kCorruption);
   EXPECT_EQ(result.shard, ShardId{4});
   EXPECT_EQ(caller_->under_way(), 0u);
-}
-
-TEST_F(CallerScansTest, NodesWithoutTheMethodAreScannedShardByShardForAWhile) {
-  for (const Errc refusal : {Errc::kInvalidArgument, Errc::kUnauthorized}) {
-    method_error_ = refusal;
-    EXPECT_EQ(Scan().scan.rows.size(), 8u);
-    EXPECT_EQ(Scan().scan.rows.size(), 8u);
-    EXPECT_EQ(Sent(Method::kScanShards), 0u);
-    method_error_ = Errc::kOk;
-    executor_.RunFor(60s);
-    EXPECT_EQ(Scan().scan.rows.size(), 8u);
-    EXPECT_EQ(Sent(Method::kScan), 0u);
-  }
-}
-
-TEST_F(CallerScansTest, AForbiddenRangeDoesNotSlowLaterScans) {
-  method_error_ = scan_error_ = Errc::kUnauthorized;
-  EXPECT_EQ(Scan().code, Errc::kUnauthorized);
-  method_error_ = scan_error_ = Errc::kOk;
-  EXPECT_EQ(Scan().scan.rows.size(), 8u);
-  EXPECT_EQ(Sent(Method::kScan), 0u);
 }
 
 TEST_F(CallerScansTest, AnEmptyRangeIsAnsweredLaterWithoutARequest) {
@@ -132,21 +99,10 @@ TEST_F(CallerScansTest, SilentNodesFailItAtItsDeadline) {
   EXPECT_TRUE(result.detail.starts_with("no response from node")) << result.detail;
 }
 
-TEST_F(CallerScansTest, NodesWithoutTheMethodCountButDoNotScanInReverse) {
-  method_error_ = Errc::kInvalidArgument;
-  const KeyRange range{.after = "k4", .reverse = true};
-  EXPECT_EQ(Do(ToOperation(range, 2s, OperationKind::kCount)).count, 4u);
-  const OperationResult refused = Scan(range);
-  EXPECT_EQ(refused.code, Errc::kImpossible);
-  EXPECT_NE(refused.detail.find("release 0.1.0"), std::string::npos) << refused.detail;
+TEST_F(CallerScansTest, AForbiddenRangeFailsWithoutARetry) {
+  error_ = Errc::kUnauthorized;
+  EXPECT_EQ(Scan().code, Errc::kUnauthorized);
   EXPECT_EQ(caller_->under_way(), 0u);
-  method_error_ = Errc::kOk;
-  EXPECT_EQ(Scan(range).code, Errc::kOk) << "as soon as the nodes are upgraded";
-}
-
-TEST_F(CallerScansTest, AForbiddenReverseScanIsNotBlamedOnTheRelease) {
-  method_error_ = scan_error_ = Errc::kUnauthorized;
-  EXPECT_EQ(Scan({.reverse = true}).code, Errc::kUnauthorized);
 }
 
 TEST_F(CallerScansTest, TheTimeoutOfACountAppliesToEachRequest) {

@@ -23,9 +23,6 @@ class Shards {
     EXPECT_TRUE(CheckLimits(request));
     ++requests;
     pages += request.shards.size();
-    if (nodes == 0) {
-      return ToScanShardsResult(request, Page(request.shards[0].shard, ToScanRequest(request)));
-    }
     ScanShardsResult result;
     result.pages.resize(request.shards.size());
     std::map<std::string, std::size_t> merged;  // key -> page
@@ -59,23 +56,12 @@ class Shards {
   }
   std::uint32_t size() const { return static_cast<std::uint32_t>(rows_.size()); }
 
-  std::uint64_t nodes = 3;  // 0: each shard is asked with Method::kScan
+  std::uint64_t nodes = 3;  // 0: no shard has a route
   double failures = 0;
   std::size_t requests = 0;
   std::size_t pages = 0;
 
  private:
-  ScanResult Page(ShardId shard, const ScanRequest& request) {
-    ScanResult result;
-    for (const auto& [key, value] : rows_[shard.value]) {
-      if (!key.starts_with(request.prefix) || key <= request.after) continue;
-      if (result.rows.size() == request.limit) return result;
-      result.rows.push_back({key, value, 1});
-    }
-    result.complete = true;
-    return result;
-  }
-
   std::vector<Keys> rows_;
 };
 
@@ -243,7 +229,7 @@ TEST(KeyScanTest, AShardThatNeverEndsIsAnError) {
   KeyScan scan({}, 1);
   const auto request = scan.Next([](ShardId) { return std::nullopt; });
   ASSERT_TRUE(request);
-  EXPECT_EQ(scan.Take(*request, ToScanShardsResult(*request, {})).error(), Errc::kCorruption);
+  EXPECT_EQ(scan.Take(*request, {.pages = {{.next = ""}}}).error(), Errc::kCorruption);
 }
 
 TEST(KeyScanTest, AResponseWithoutAPageForEachShardIsAnError) {
@@ -251,15 +237,6 @@ TEST(KeyScanTest, AResponseWithoutAPageForEachShardIsAnError) {
   const auto request = scan.Next([](ShardId) { return 1; });
   ASSERT_TRUE(request);
   EXPECT_EQ(scan.Take(*request, {{ShardPage{}}}).error(), Errc::kCorruption);
-}
-
-TEST(KeyScanTest, TheKeyBelowIsTheGreatestOfAllThatAreLower) {
-  EXPECT_EQ(KeyBelow(""), "");
-  EXPECT_EQ(KeyBelow(std::string(1, '\0')), "");
-  EXPECT_EQ(KeyBelow(std::string("a\0", 2)), "a");
-  const std::string below = KeyBelow("b");
-  EXPECT_EQ(below, "a" + std::string(kMaxKeyBytes - 1, '\xFF'));
-  EXPECT_LT(below, "b");
 }
 
 TEST(KeyScanTest, LimitsAreThoseOfKeysAndRows) {

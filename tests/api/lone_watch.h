@@ -28,7 +28,7 @@ class LoneWatch {
   }
   std::optional<Poll> Next() {
     (*this)->TakeJoining();
-    const auto read = watch_->NextRead(true);
+    const auto read = watch_->NextRead();
     return read ? std::optional(Poll{read->shard.id, read->request}) : std::nullopt;
   }
   Status Take(ShardId shard, const WatchResult& result) { return watch_->OnRead(shard, result); }

@@ -1,6 +1,9 @@
 #include "tests/client/fake_store.h"
 
+#include <algorithm>
+
 #include "kv/api/read_many.h"
+#include "kv/api/scan_shards.h"
 
 namespace decree::test {
 namespace {
@@ -38,10 +41,8 @@ void FakeStore::Handle(const RpcRequest& request, const FakeServer::Respond& res
       return ReadMany(request, respond);
     case Method::kWrite:
       return Write(request, respond);
-    case Method::kScan:
+    case Method::kScanShards:
       return Scan(request, respond);
-    case Method::kScanShards:  // as release 0.1.0
-      return respond({.code = Errc::kInvalidArgument, .detail = "unknown method"});
     default:
       return respond({});
   }
@@ -152,17 +153,28 @@ CommandResult FakeStore::Batch(const std::vector<BatchOp>& ops) {
 
 void FakeStore::Scan(const RpcRequest& request, const FakeServer::Respond& respond) {
   if (Swallow(swallow_scans)) return;
-  const auto scan = Decode<ScanRequest>(request.body);
-  ScanResult result;
-  result.complete = true;
-  for (auto row = rows.upper_bound(scan->after); row != rows.end(); ++row) {
-    if (ShardOf(row->first, kShards) != request.shard) continue;
-    if (!row->first.starts_with(scan->prefix)) continue;
-    if (result.rows.size() == scan->limit) {
-      result.complete = false;
-      break;
+  const ScanShardsRequest scan = Decode<ScanShardsRequest>(request.body).value();
+  if (scan.reverse) return respond({.code = Errc::kInvalidArgument, .detail = "reverse"});
+  ScanShardsResult result;
+  result.pages.resize(scan.shards.size());
+  std::size_t taken = 0;
+  std::size_t bytes = 0;
+  for (const auto& [key, value] : rows) {
+    const auto shard = std::ranges::find(scan.shards, ShardOf(key, kShards), &ShardPosition::shard);
+    if (shard == scan.shards.end() || !key.starts_with(scan.prefix)) continue;
+    ShardPage& page = result.pages[static_cast<std::size_t>(shard - scan.shards.begin())];
+    if (page.next || key < std::max(scan.start, shard->start)) continue;
+    const bool full = taken == scan.max_rows || bytes > scan.max_bytes ||
+                      page.rows.size() == scan.max_rows_per_shard;
+    if (full || (!scan.end.empty() && key >= scan.end)) {
+      page.next = key;
+    } else if (scan.count_only) {
+      ++page.count;
+    } else {
+      page.rows.push_back({key, scan.keys_only ? "" : value, version});
+      ++taken;
+      bytes += ScanBytes(page.rows.back());
     }
-    result.rows.push_back({row->first, row->second, version});
   }
   respond(FakeServer::Ok(Encode(result)));
 }

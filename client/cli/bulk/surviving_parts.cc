@@ -37,8 +37,8 @@ bool SurvivingParts::LeaveOutLost(std::uint32_t root, const std::string& prefix,
   return lost > 0 && lost < parts.size();
 }
 
-Result<SurvivingParts::Page> SurvivingParts::Scan(std::uint32_t root, const ScanOptions& options,
-                                                  bool with_expiries) const {
+Result<SurvivingParts::Page> SurvivingParts::Scan(std::uint32_t root,
+                                                  const ScanOptions& options) const {
   const auto of_root = [&](ShardId part) { return part.value % roots_ == root; };
   ReadOptions read = options.read;
   KeyRange range{.prefix = options.prefix, .after = options.after, .limit = options.limit};
@@ -54,27 +54,7 @@ Result<SurvivingParts::Page> SurvivingParts::Scan(std::uint32_t root, const Scan
   Page page{std::move(result.scan.rows), result.scan.complete, {}};
   if (page.rows.empty()) return page;
   page.last_key = page.rows.back().key;
-  if (with_expiries && result.lacks_expiries) {
-    if (const Status found = LookUpExpiries(page.rows, read); !found) return found.error();
-  }
   return page;
-}
-
-Status SurvivingParts::LookUpExpiries(std::vector<ScanRow>& rows, const ReadOptions& read) const {
-  std::vector<std::string> keys;
-  keys.reserve(rows.size());
-  for (const ScanRow& row : rows) keys.push_back(row.key);
-  std::vector<Result<Value>> values = db_.MultiGet(keys, read);
-  rows.clear();
-  for (std::size_t i = 0; i < keys.size(); ++i) {
-    Result<Value>& found = values.at(i);
-    if (!found && found.error() == Errc::kNotFound) continue;  // gone since the scan
-    if (!found) return found.error();
-    const auto expiry = found->expires_at.value_or(std::chrono::system_clock::time_point());
-    rows.push_back({std::move(keys[i]), std::move(found->value), found->version.value,
-                    static_cast<WallMs>(expiry.time_since_epoch() / milliseconds(1))});
-  }
-  return {};
 }
 
 ShardGaps SurvivingParts::ById(const ShardGaps& of_roots) const {

@@ -27,15 +27,13 @@ class SurvivingParts {
   // all.
   bool LeaveOutLost(std::uint32_t root, const std::string& prefix,
                     std::chrono::milliseconds timeout);
-  // Client::ScanShard, without the lost parts. Nodes of release 0.1.0 report expiries only for
-  // gets, which then follow.
-  Result<Page> Scan(std::uint32_t root, const ScanOptions& options, bool with_expiries) const;
+  // Client::ScanShard, without the lost parts.
+  Result<Page> Scan(std::uint32_t root, const ScanOptions& options) const;
   // Gaps by root, as gaps by the cluster's shards.
   ShardGaps ById(const ShardGaps& of_roots) const;
 
  private:
   bool IsLost(ShardId part) const;
-  Status LookUpExpiries(std::vector<ScanRow>& rows, const ReadOptions& read) const;
 
   Client& db_;
   std::uint32_t roots_;

@@ -215,7 +215,7 @@ class ExportRun {
     while (!Interrupted()) {
       if (IsMissing(shard)) return {};
       options.read = ReadOptionsOf(shard);
-      auto page = parts_->Scan(shard, options, format_ != RecordFormat::kTsv);
+      auto page = parts_->Scan(shard, options);
       if (!page && Downgrade(shard, page.error())) continue;
       if (!page) return page.error();
       options.after = std::move(page->last_key);

@@ -28,7 +28,7 @@ struct Row {          // what a scan finds
   std::string key;    // whole, with the prefix that was asked for
   std::string value;  // empty if only keys were asked for
   Version version;    // for if_version of a write
-  // Unset: never. Nodes of release 0.1.0 do not report it.
+  // Unset: never.
   std::optional<std::chrono::system_clock::time_point> expires_at{};
 };
 // `auto& [key, value, version] = row;` binds these three members only.
@@ -58,7 +58,6 @@ struct ScanOptions {     // which rows; all conditions hold together
   bool keys_only = false;  // the values are left empty
   ReadOptions read{};      // its timeout is that of a whole page
   // Descending key order. `start` is still the lowest key and `end` the exclusive upper bound.
-  // kImpossible while a node runs release 0.1.0.
   bool reverse = false;
 };
 

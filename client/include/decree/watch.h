@@ -60,7 +60,6 @@ struct DECREE_ABI_3 WatchEvent {
   std::string value;         // of a put
   Version version;           // a delete has one, too
   std::uint64_t cursor = 0;  // where a later watch goes on after this event
-  // A change reports these two only from format level 3 on.
   std::optional<std::chrono::system_clock::time_point> expires_at{};  // of a put; unset: never
   bool expired = false;  // the delete is an expiry
 };

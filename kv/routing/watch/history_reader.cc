@@ -19,7 +19,6 @@ void HistoryReader::Read(KeyWatch::Read read, std::weak_ptr<const void> owner, D
   const auto [request, is_new] = requests_.try_emplace(std::move(key), Request{std::move(read)});
   request->second.readers.push_back({std::move(owner), std::move(done)});
   if (!is_new) return;
-  if (request->second.read.request.wait_ms != 0) return Send(request, nullptr);
   shard.queued.push_back(request);
   SendQueued(shard);
 }
@@ -33,22 +32,21 @@ void HistoryReader::SendQueued(Shard& shard) {
       requests_.erase(request);
     } else {
       ++shard.sent;
-      Send(request, &shard);
+      Send(request, shard);
     }
   }
 }
 
-void HistoryReader::Send(Requests::iterator request, Shard* limited_by) {
+void HistoryReader::Send(Requests::iterator request, Shard& shard) {
   const KeyWatch::Read& read = request->second.read;
-  const auto done = [this, request, limited_by](OperationResult&& result) {
+  const auto done = [this, request, &shard](OperationResult&& result) {
     const auto ended = requests_.extract(request);
     for (const Reader& reader : ended.mapped().readers) {
       if (!reader.owner.expired()) reader.done(result);
     }
-    if (limited_by == nullptr) return;
-    DECREE_CHECK(limited_by->sent > 0);
-    --limited_by->sent;
-    SendQueued(*limited_by);
+    DECREE_CHECK(shard.sent > 0);
+    --shard.sent;
+    SendQueued(shard);
   };
   caller_.Send(MakePollRequest(read.shard, read.request, kWatchReadTimeout), scope_.Guard(done));
 }

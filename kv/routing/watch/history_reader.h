@@ -18,7 +18,7 @@
 
 namespace decree {
 
-inline constexpr Duration kWatchReadTimeout = 3 * kWatchWait;
+inline constexpr Duration kWatchReadTimeout = 15s;
 
 class HistoryReader {
  public:
@@ -42,10 +42,10 @@ class HistoryReader {
   using Requests = std::map<std::string, Request>;  // by the encoded read
   struct Shard {
     std::deque<Requests::iterator> queued;
-    std::size_t sent = 0;  // not counting reads that wait for an event
+    std::size_t sent = 0;
   };
   void SendQueued(Shard& shard);
-  void Send(Requests::iterator request, Shard* limited_by);
+  void Send(Requests::iterator request, Shard& shard);
 
   Caller& caller_;
   Requests requests_;

@@ -226,9 +226,9 @@ bool KeyWatch::OnFeedMoved(ShardId shard, Generation generation, const ShardChan
 
 // ---- its own reads ----
 
-std::optional<KeyWatch::Read> KeyWatch::NextRead(bool waits) {
+std::optional<KeyWatch::Read> KeyWatch::NextRead() {
   DECREE_CHECK(moved_.empty());
-  const bool frugal = items_.over_budget() && !waits;
+  const bool frugal = items_.over_budget();
   if (reads_ >= (frugal ? kReadsAtOnceOverBudget : kWatchPollsAtOnce)) return std::nullopt;
   if (started() && (!WantsFeeds() || queued_bytes_ >= kWatchPollBytes)) return std::nullopt;
   const std::set<ShardId>& candidates = started() ? behind_ : unstarted_;
@@ -245,11 +245,9 @@ std::optional<KeyWatch::Read> KeyWatch::NextRead(bool waits) {
     reads_large_event_ |= large;
     Read read{{last_read_, own.depth}, {PrefixToRead(scope_), own.from, own.value}};
     // Nothing can be taken before the start, so until then it asks only for positions.
-    const bool grows = !waits && !frugal;  // or it could not catch up over a slow link
+    const bool grows = !frugal;  // or it could not catch up over a slow link
     const std::uint64_t share = grows ? kWatchReadBytes / (reads_ + behind_.size()) : 0;
     if (started()) read.request.max_bytes = std::max({kWatchPollBytes, share, own.next_bytes});
-    const std::size_t rounds = 1 + (positions_.size() - 1) / kWatchPollsAtOnce;
-    if (waits && started()) read.request.wait_ms = std::uint64_t{kWatchWait.count()} / rounds;
     return read;
   }
   return std::nullopt;

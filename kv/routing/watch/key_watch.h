@@ -41,7 +41,6 @@ namespace decree {
 inline constexpr std::size_t kWatchPollsAtOnce = 64;
 inline constexpr std::uint64_t kWatchPollBytes = std::uint64_t{16} << 10;
 inline constexpr std::uint64_t kWatchReadBytes = kWatchPollsAtOnce * kWatchPollBytes;
-inline constexpr milliseconds kWatchWait{5000};  // of a read, below format level 4
 // A watch with more queued than this leaves the feeds until its watcher has taken everything.
 inline constexpr std::size_t kMaxWatchQueueBytes = std::size_t{2} << 20;
 
@@ -85,8 +84,7 @@ class KeyWatch {
     ShardAtDepth shard;
     WatchRequest request;
   };
-  // `waits`: there are no feeds to join, so the shard should hold the read until it has an event.
-  std::optional<Read> NextRead(bool waits);
+  std::optional<Read> NextRead();
   // One of these two must follow each read that is not void. kCorruption: the result is impossible.
   Status OnRead(ShardId shard, const WatchResult& result);
   void OnReadFailed(ShardId shard);

@@ -37,7 +37,6 @@ void NodeSubscription::Flush(ShardId shard) {
 }
 
 void NodeSubscription::Advance(ShardId shard, WallMs time_ms) {
-  AskForTimes();
   advances_[shard] = time_ms;
   SendSoon();
 }
@@ -56,7 +55,7 @@ void NodeSubscription::Send() {
                            .added = {added_.begin(), added_.end()},
                            .removed = {removed_.begin(), removed_.end()},
                            .flushes = {flushes_.begin(), flushes_.end()},
-                           .with_times = {with_times_}};
+                           .with_times = {true}};
   for (const auto& [shard, time] : std::exchange(advances_, {})) {
     request.advances.push_back({shard, time});
   }

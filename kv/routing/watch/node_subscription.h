@@ -28,8 +28,6 @@ class NodeSubscription {
   void Remove(const SubscribedPrefix& prefix);
   void Poll(const ShardPoll& poll);
   void Flush(ShardId shard);
-  // These two need format level 5.
-  void AskForTimes() { with_times_ = true; }
   void Advance(ShardId shard, WallMs time_ms);
 
  private:
@@ -50,7 +48,6 @@ class NodeSubscription {
   std::map<ShardId, ShardPoll> polls_;
   std::set<ShardId> flushes_;
   std::map<ShardId, WallMs> advances_;
-  bool with_times_ = false;
   unsigned calls_ = 0;  // in flight
   bool send_posted_ = false;
   Scope scope_;

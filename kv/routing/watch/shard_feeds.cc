@@ -149,7 +149,6 @@ void ShardFeeds::Poll(ShardId shard, Feed& feed, bool waits) {
   feed.asked_ms = 0;
   const std::uint64_t bytes = std::max(PollBytes(shard), feed.next_bytes);
   NodeSubscription& subscription = SubscriptionTo(feed.node, shard);
-  if (runner_.table().format_level() >= kFormatLevel5) subscription.AskForTimes();
   subscription.Poll({shard, feed.depth, feed.ticket, positions_.At(shard).after, bytes, waits});
 }
 

@@ -1,5 +1,5 @@
 // For each watched shard, one stream of the events that any subscriber of a WatchHub wants. The
-// feeds of all shards that a node leads share one NodeSubscription. Format level 4.
+// feeds of all shards that a node leads share one NodeSubscription.
 //
 // A feed finds its shard's leader with a request through the Caller. It does so again after every
 // failure, so redirects, retries and splits are handled in one place.

@@ -69,7 +69,7 @@ WatchHub::Watcher& WatchHub::Add(const std::shared_ptr<const WatchSpec>& spec, D
 void WatchHub::Begin(Watcher& watcher) {
   const auto spec = watcher.spec.lock();
   if (!spec) return Fail(watcher, Errc::kCancelled);
-  if (watchers_.size() > (watcher.proxied && !HasFeeds() ? kMaxPollingWatches : kMaxHubWatches)) {
+  if (watchers_.size() > kMaxHubWatches) {
     return Fail(watcher, {Errc::kBusy, watcher.proxied ? "too many watches on this node; retry "
                                                          "later or use another node"
                                                        : "too many watches in progress"});
@@ -209,11 +209,9 @@ std::optional<OperationResult> WatchHub::NextPage(Watcher& watcher) {
     result.shard = shards.front().id;
     result.last_shard = shards.back().id;
   }
-  if (HasFeeds()) {  // a node of an earlier release would take a tagged cursor for the future
-    const ClusterId cluster = runner_.table().map()->cluster;
-    page.cursor = TaggedCursor(page.cursor, cluster);
-    for (WatchEntry& entry : page.entries) entry.cursor = TaggedCursor(entry.cursor, cluster);
-  }
+  const ClusterId cluster = runner_.table().map()->cluster;
+  page.cursor = TaggedCursor(page.cursor, cluster);
+  for (WatchEntry& entry : page.entries) entry.cursor = TaggedCursor(entry.cursor, cluster);
   return result;
 }
 
@@ -221,14 +219,14 @@ void WatchHub::Request(Watcher& watcher) {
   KeyWatch& watch = *watcher.watch;
   if (!watch.WantsFeeds()) {
     Unsubscribe(watcher);
-  } else if (HasFeeds() && !watch.subscribed()) {
+  } else if (!watch.subscribed()) {
     const std::vector<ShardAtDepth> shards = watch.Shards();
     watch.Subscribe(feeds_.Subscribe(watch.prefix(), shards));
     subscribed_.Add(watch.scope().text, watcher.id);
     for (const ShardAtDepth shard : shards) health_.Expect(shard.id, tick_);
   }
   for (const ShardId shard : watch.TakeJoining()) joining_[shard].insert(watcher.id);
-  while (std::optional<KeyWatch::Read> read = watch.NextRead(!HasFeeds())) {
+  while (std::optional<KeyWatch::Read> read = watch.NextRead()) {
     const ShardAtDepth shard = read->shard;
     health_.Expect(shard.id, tick_);
     reader_.Read(*std::move(read), watcher.watch,
@@ -375,13 +373,7 @@ void WatchHub::OnResponseFrom(ShardId shard) {
 // ---- time ----
 
 void WatchHub::Tick() {
-  if (++tick_ % kFeedHeartbeatTicks == 0) {
-    DropUnwatchedFeeds();
-    // Nothing else would tell a client that only watches that the level has risen.
-    if (runner_.table().format_level() < kFormatLevel5) {
-      runner_.table().fetcher().FetchInBackground();
-    }
-  }
+  if (++tick_ % kFeedHeartbeatTicks == 0) DropUnwatchedFeeds();
   feeds_.Tick();
   if (!DECREE_BUG(IDLE_SHARD_HOLDS_CURSOR)) AdvanceFeeds();
   while (!syncing_.empty()) WakeSyncing(syncing_.begin()->first);

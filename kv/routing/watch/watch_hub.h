@@ -1,7 +1,6 @@
 // All watches of one Router. They share one feed for each shard, whose events the hub passes to
 // the watches of their key. An idle watch thus causes no request. A watch whose watcher is slow
-// leaves the feeds and later catches up by itself, so it delays no other. Below format level 4
-// there are no feeds, and every watch polls its shards.
+// leaves the feeds and later catches up by itself, so it delays no other.
 //
 // A hub must be owned by a shared_ptr, and closed before its runner's Caller is. A callback may
 // call any method, including Close.
@@ -24,7 +23,6 @@
 namespace decree {
 
 inline constexpr std::size_t kMaxHubWatches = 32'768;
-inline constexpr std::size_t kMaxPollingWatches = 512;  // proxied ones, below format level 4
 
 class WatchHub final : private FeedListener, public std::enable_shared_from_this<WatchHub> {
  public:
@@ -63,9 +61,6 @@ class WatchHub final : private FeedListener, public std::enable_shared_from_this
     bool woken = false;
   };
 
-  bool HasFeeds() const {
-    return runner_.table().format_level() >= TraitsOf(Method::kSubscribe).since_level;
-  }
   Watcher& Add(const std::shared_ptr<const WatchSpec>& spec, Duration timeout);
   void Begin(Watcher& watcher);
   void StartAt(Watcher& watcher, WatchScope scope, std::optional<WallMs> cursor);

@@ -47,7 +47,7 @@ struct WatchItem {
   std::string value;
   std::uint64_t version = 0;
   EventExpiry expiry = {};
-  WallMs time_ms = 0;            // of an event, in watch time; 0 below format level 5
+  WallMs time_ms = 0;            // of an event, in watch time
   mutable std::string rendered;  // by the first HTTP watcher, for the others
 };
 using WatchItemPtr = std::shared_ptr<const WatchItem>;
