@@ -114,9 +114,7 @@ Result<std::shared_ptr<const ReadSnapshotId>> BackupCut::TakeSnapshot(const Clie
     paused_ += std::chrono::milliseconds(taken.count);
     if (taken.code == Errc::kOk) return taken.snapshot;
     if (Interrupted()) return GivenUp();
-    // Just after an upgrade, the node that was asked may not know of the format level yet.
-    const bool may_pass = IsRetryable(taken.code) || taken.code == Errc::kImpossible;
-    if (!may_pass || std::chrono::steady_clock::now() > deadline) {
+    if (!IsRetryable(taken.code) || std::chrono::steady_clock::now() > deadline) {
       return Error(taken.code, taken.detail);
     }
     if (taken.code == Errc::kUnavailable) {

@@ -18,15 +18,14 @@ namespace decree::bulk {
 class BackupCut {
  public:
   // `sources` has an entry for each shard, and all share `failed`. Freeze sets each `wanted` to the
-  // node that it used. `two_steps`: the cluster is at format level 3, so the fence need not wait
-  // for checkpoints.
+  // node that it used. `two_steps`: the fence need not wait for checkpoints.
   BackupCut(client::NodeCaller& calls, const std::vector<ShardAtDepth>& shards,
             std::vector<SourceChoice>& sources, bool two_steps);
   ~BackupCut();
 
   // Call once. After an error, a new cut may succeed.
   Status Freeze(ClientBackend& backend, std::chrono::milliseconds fence_duration);
-  // The same at format level 6, from a read snapshot, so that all shards are of one instant.
+  // The same from a read snapshot, so that all shards are of one instant.
   Status FreezeOneInstant(const Client& db);
   bool pinned() const { return pinned_; }                       // it got that snapshot
   std::chrono::milliseconds paused() const { return paused_; }  // the fence's time, or the pause

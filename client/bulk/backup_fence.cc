@@ -63,15 +63,11 @@ Error FenceError(std::size_t shard, const std::string& reason) {
 
 }  // namespace
 
-// Lifts a fence that was never set. Release 0.1.0 cannot decode the command.
+// Lifts a fence that was never set.
 Result<FenceSupport> BackupFence::Probe(ClientBackend& backend) {
   const auto state = SendFence(backend, {NewFenceId(), 0}, {0}, kFenceProbeTimeout).at(0);
   if (state) return FenceSupport::kSupported;
-  const Errc code = state.error().code();
-  if (code == Errc::kUnauthorized) return FenceSupport::kForbidden;
-  if (code == Errc::kImpossible || code == Errc::kInvalidArgument) {
-    return FenceSupport::kNoTransactions;
-  }
+  if (state.error() == Errc::kUnauthorized) return FenceSupport::kForbidden;
   return Error(Errc::kUnavailable, "shard 0 has no reachable leader: " + state.error().ToString());
 }
 

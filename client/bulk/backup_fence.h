@@ -16,8 +16,7 @@ namespace decree::bulk {
 
 enum class FenceSupport : std::uint8_t {
   kSupported,
-  kNoTransactions,  // format level 1, or release 0.1.0
-  kForbidden        // the credentials do not allow writes
+  kForbidden  // the credentials do not allow writes
 };
 
 class BackupFence {

@@ -1,7 +1,6 @@
 #include "client/bulk/backup_run.h"
 
 #include <algorithm>
-#include <boost/json.hpp>
 #include <deque>
 #include <thread>
 
@@ -10,7 +9,6 @@
 #include "client/bulk/progress.h"
 #include "kv/api/backup.h"
 #include "kv/base/check.h"
-#include "kv/base/format_level.h"
 #include "kv/base/hex.h"
 
 namespace decree::bulk {
@@ -44,25 +42,7 @@ std::vector<ShardAtDepth> SelfAndAncestors(ShardAtDepth shard, std::uint32_t roo
   return lineage;
 }
 
-// Release 0.1.0 reports no format level.
-std::optional<FormatLevel> ReadFormatLevel(const Client& db, std::chrono::milliseconds timeout) {
-  const auto reply = db.Admin("GET", "/v1/admin/cluster", "", timeout);
-  if (!reply || reply->status != 200) return std::nullopt;
-  boost::system::error_code malformed;
-  const boost::json::value cluster = boost::json::parse(reply->body, malformed);
-  if (malformed) return std::nullopt;
-  const boost::json::value* level = cluster.find_pointer("/format_level", malformed);
-  return std::max(kFirstFormatLevel, level ? level->to_number<FormatLevel>(malformed) : 0);
-}
-
 }  // namespace
-
-bool HasReadSnapshots(client::NodeCaller& calls, const Client& db,
-                      std::chrono::milliseconds timeout) {
-  const auto timeout_ms = static_cast<std::uint64_t>(timeout.count());
-  const RpcResponse map = calls.Call({}, {Method::kGetMap, {}, timeout_ms, {}});
-  return map.info->format_level >= kFormatLevel6 || ReadFormatLevel(db, timeout) >= kFormatLevel6;
-}
 
 BackupRun::BackupRun(const CopyRequest& request, client::NodeCaller& calls, const Client& db,
                      BackupSink& sink, const ShardRanges& ranges)
@@ -106,21 +86,17 @@ bool BackupRun::HasSplit() {
 bool BackupRun::stopping() const { return failed_ || Interrupted(); }
 
 Status BackupRun::CopyAll() {
-  if (!request_.partial && HasReadSnapshots(calls_, db_, request_.timeout)) {
+  if (!request_.partial) {
     Status copied = CopyCuts(true);
     if (!report_.instant_missed) return copied;
   }
-  Result<FenceSupport> support = ProbeFences();
+  const Result<FenceSupport> support = ProbeFences();
   if (!support) return support.error();
   if (*support == FenceSupport::kSupported) return CopyCuts(false);
   Status copied = CopyShards([this](std::uint32_t shard) { return FreezeAndCopy(shard); });
   if (!copied) return copied;
   report_.frozen_ms = WallMsNow();
-  support = ProbeFences();  // the format level may have been raised meanwhile
-  if (!support) return support.error();
-  if (*support == FenceSupport::kSupported) return CopyCuts(false);
-  report_.whole_transactions = *support == FenceSupport::kNoTransactions ||
-                               ReadFormatLevel(db_, request_.timeout) == kFirstFormatLevel;
+  report_.whole_transactions = false;
   return {};
 }
 
@@ -209,10 +185,9 @@ Result<FenceSupport> BackupRun::ProbeFences() {
 Status BackupRun::CopyCuts(bool from_snapshot) {
   int failed_cuts = 0;
   int failed_copies = 0;
-  const bool at_level_3 = from_snapshot || ReadFormatLevel(db_, request_.timeout) >= kFormatLevel3;
   while (true) {
     // The writes between the two steps may be more than the nodes can remember.
-    const bool two_steps = at_level_3 && failed_cuts < kTriesInTwoSteps;
+    const bool two_steps = failed_cuts < kTriesInTwoSteps;
     report_.one_instant = from_snapshot && two_steps;
     if (from_snapshot && !two_steps) {
       report_.instant_missed = true;

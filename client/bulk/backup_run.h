@@ -1,8 +1,8 @@
 // Copies every shard of a live cluster into a backup, several at a time.
 //
-// With transactions, the shards are those of one cut (backup_cut.h). If a node that serves one of
-// them dies, all shards are copied from a new cut. Without transactions, or without the right to
-// pause them, each shard is frozen when its turn comes, and only a shard that fails is begun again.
+// The shards are those of one cut (backup_cut.h). If a node that serves one of them dies, all
+// shards are copied from a new cut. If a cut needs a fence and the backup has no right to set one,
+// each shard is frozen when its turn comes, and only a shard that fails is begun again.
 // In both cases, files that were read are not read again.
 //
 // A partial backup cannot pause transactions, because some shards have no quorum. It takes each
@@ -25,11 +25,6 @@
 #include "decree/backup.h"
 
 namespace decree::bulk {
-
-// Whether the cluster is at format level 6 or later. Any node knows that, also while the placement
-// group has no leader.
-bool HasReadSnapshots(client::NodeCaller& calls, const Client& db,
-                      std::chrono::milliseconds timeout);
 
 class BackupRun {
  public:

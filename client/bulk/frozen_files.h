@@ -125,7 +125,7 @@ class FrozenFiles {
   // After a file has arrived with a wrong checksum. kCorruption: the node has found the same, and
   // names its own file.
   Status AskForDamage();
-  // Counts as a read, so that the node does not drop the files. Format level 2.
+  // Counts as a read, so that the node does not drop the files.
   void KeepAlive();
 
  private:

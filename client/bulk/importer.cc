@@ -86,7 +86,7 @@ void Importer::Start(const BatchPtr& batch) {
 }
 
 // It only saves work, because the write keeps its conditions. So its failure is no error. It fails
-// at format level 1, and if the existing values are large.
+// if the existing values are large.
 void Importer::LookUp(const BatchPtr& batch) {
   DECREE_CHECK(if_absent_ && !batch->looked_up);
   batch->looked_up = true;

@@ -207,9 +207,7 @@ Status Node::Undrain(std::uint32_t node) {
 }
 
 Status Node::FinalizeUpgrade() {
-  Status done = Drop(Administer(client(), "POST", "/v1/admin/upgrade:finalize"));
-  if (done || done.error() != Errc::kNotFound) return done;
-  return Error(Errc::kConflict, "the placement leader runs release 0.1.0; upgrade all nodes first");
+  return Drop(Administer(client(), "POST", "/v1/admin/upgrade:finalize"));
 }
 
 Result<std::string> Node::StatusJson() {

@@ -27,11 +27,12 @@ def filled_cluster(cluster, records):
     expect(done.returncode == 0, f"import: {done.stderr!r}")
 
 
-def start_backup(cluster, directory, arrived="shard-*"):
+def start_backup(cluster, directory, arrived="shard-*", flags=()):
     """In the background; returns once files of these shards arrive, if any are named."""
     endpoints = ",".join(f"127.0.0.1:{n.rpc}" for n in cluster.live())
     process = subprocess.Popen(
-        [cluster.program("decree"), "--endpoints", endpoints, "-o", "json", "backup", directory],
+        [cluster.program("decree"), "--endpoints", endpoints, "-o", "json", "backup", directory,
+         *flags],
         stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
         preexec_fn=die_with_parent)
     if arrived:

@@ -11,7 +11,7 @@ from credentials import with_tokens
 from harness import expect, wait_until
 from load import keys_of_every_shard, kv
 
-_FENCED = ("--format-level", "5")  # Later levels take a read snapshot instead.
+_FENCED = "--partial"  # Other backups take a read snapshot instead.
 
 
 def _addresses(nodes):
@@ -66,12 +66,12 @@ def test_a_backup_during_transfers_restores_to_the_total(cluster):
 
 
 def test_a_fenced_backup_during_transfers_restores_to_the_total(cluster):
-    _back_up_during_transfers(cluster, lambda told: told["transactions_paused_ms"] > 0, *_FENCED)
+    _back_up_during_transfers(cluster, lambda told: told["transactions_paused_ms"] > 0, _FENCED)
 
 
 def _back_up_during_transfers(cluster, is_as_expected, *flags):
     """More shards than a node lends to a backup without a fence."""
-    node = cluster.first(64, *flags)
+    node = cluster.first(64)
     bank = Bank(_addresses([node]), threads=4, accounts=64, timeout_s=20).open(node)
     acknowledged = {}
     with bank:
@@ -79,7 +79,7 @@ def _back_up_during_transfers(cluster, is_as_expected, *flags):
             _await_transfers(bank, 30)
             directory = cluster.path(f"backups/{name}")
             acknowledged[directory] = bank.committed()
-            told = take_backup(cluster, directory)
+            told = take_backup(cluster, directory, *flags)
             expect(told["whole_transactions"] and is_as_expected(told), f"{told}")
         _await_transfers(bank, 30)
     bank.close(node)
@@ -113,14 +113,14 @@ def test_a_backup_takes_a_new_cut_when_it_resumes_or_a_node_dies(cluster):
 
 def _backup_waiting_for_a_lock(cluster, lifetime_ms):
     """The process, and a function that tries a transfer."""
-    node = cluster.first(4, *_FENCED)
+    node = cluster.first(4)
     keys = _keys_by_shard(node, 4)
     prepare(cluster, 0, keys[0], home=3, lifetime_ms=lifetime_ms)
     transfer = json.dumps({"ops": [{"op": "add", "key": keys[s], "delta": 1} for s in (1, 2)]})
 
     def status_of_a_transfer():
         return node.call("POST", "/v1/batch?timeout=1s", transfer.encode()).status
-    backup = start_backup(cluster, cluster.path("backup"), arrived=None)
+    backup = start_backup(cluster, cluster.path("backup"), arrived=None, flags=[_FENCED])
     wait_until("transfers are paused", lambda: status_of_a_transfer() == 429, 30)
     expect(node.call("PUT", kv(keys[1]), b"5").status in (200, 201), "plain writes go on")
     return backup, status_of_a_transfer
@@ -158,34 +158,26 @@ def test_a_backup_that_waits_for_a_lock_lets_other_transfers_pass(cluster):
     expect(backup.returncode == 130, f"interrupted: {backup.returncode} {error!r}")
 
 
-def _backup_as(cluster, role, name):
+def _backup_as(cluster, role, name, *flags):
     cluster.cli_flags = ["--token-file", cluster.path(role + ".token")]
-    done = cluster.cli("-o", "json", "backup", cluster.path(name))
+    done = cluster.cli("-o", "json", "backup", cluster.path(name), *flags)
     expect(done.returncode == 0, f"{done}")
     told = json.loads(done.stdout)
     return told["whole_transactions"], told["transactions_paused_ms"] > 0, b"warning" in done.stderr
 
 
-def test_only_a_backup_that_may_split_a_transaction_warns(cluster):
-    cluster.outfit = lambda node: node.flags.extend(["--format-level", "1"])
+def test_a_backup_of_one_instant_needs_only_the_role_read(cluster):
     with_tokens(cluster)
-    for role in ("reader", "writer"):
-        told = _backup_as(cluster, role, f"level-1-{role}")
-        expect(told == (True, False, False), f"nothing to pause for the {role}: {told}")
-    cluster.cli_flags = ["--token-file", cluster.path("boss.token")]
-    expect(cluster.cli("upgrade", "finalize").returncode == 0, "the format level rises")
-    wait_until("the node has the level", lambda: cluster.cli("add", "n", "1").returncode == 0, 20)
     for role in ("reader", "writer"):
         told = _backup_as(cluster, role, f"snapshot-{role}")
         expect(told == (True, False, False), f"the {role} takes a snapshot: {told}")
 
 
 def test_a_fence_needs_the_role_write(cluster):
-    cluster.outfit = lambda node: node.flags.extend(_FENCED)
     with_tokens(cluster)
-    told = _backup_as(cluster, "writer", "fenced")
+    told = _backup_as(cluster, "writer", "fenced", _FENCED)
     expect(told == (True, True, False), f"a writer pauses transactions: {told}")
-    told = _backup_as(cluster, "reader", "unfenced")
+    told = _backup_as(cluster, "reader", "unfenced", _FENCED)
     expect(told == (False, False, True), f"a reader cannot, and is warned: {told}")
 
 

@@ -49,17 +49,13 @@ def _verified_records(cluster, backup):
 
 
 def test_each_method_records_the_state_of_its_source(cluster):
-    # Without a fence, behind one, from a cut behind one, and from a snapshot's cut.
-    for level in (["--format-level", "1"], ["--format-level", "2"], ["--format-level", "5"], []):
-        node = cluster.first(2, *level)
-        filled_cluster(cluster, records_in(40, 100))
-        for flags in ([], ["--partial"], ["--full"]):
-            directory = cluster.path(f"backups{node.number}/with{''.join(flags)}")
-            take_backup(cluster, directory, *flags)
-            expect(_recorded_keys(directory) == 40, f"{level} {flags}")
-            expect(_verified_records(cluster, directory) == 40, f"{level} {flags}")
-        if level:
-            node.kill()
+    cluster.first(2)
+    filled_cluster(cluster, records_in(40, 100))
+    for flags in ([], ["--partial"], ["--full"]):
+        directory = cluster.path(f"backups/with{''.join(flags)}")
+        take_backup(cluster, directory, *flags)
+        expect(_recorded_keys(directory) == 40, f"{flags}")
+        expect(_verified_records(cluster, directory) == 40, f"{flags}")
     url = "file://" + cluster.path("location")
     take_backup(cluster, url)
     done = cluster.cli("backups", "fetch", url, cluster.path("fetched"))
@@ -67,12 +63,12 @@ def test_each_method_records_the_state_of_its_source(cluster):
 
 
 def test_backups_under_writes_hold_the_state_of_their_source(cluster):
-    for level in (["--format-level", "2"], []):
-        node = cluster.first(2, *level)
+    for flags in (["--partial"], []):
+        node = cluster.first(2)
         with Load(cluster, threads=3):
             for number in range(8):
                 directory = cluster.path(f"backups{node.number}/{number}")
-                take_backup(cluster, directory)
+                take_backup(cluster, directory, *flags)
                 _recorded_keys(directory)
                 _verified_records(cluster, directory)
         node.kill()
@@ -164,10 +160,8 @@ def test_a_backup_takes_each_shard_from_a_replica_with_a_sound_manifest(cluster)
 
 
 def test_a_single_node_with_a_damaged_manifest_fails_its_backup_at_once(cluster):
-    for level, backup in ((["--format-level", "2"], cluster.path("fenced")),
-                          (["--format-level", "5"], cluster.path("cut")),
-                          ([], cluster.path("backup")), ([], "file://" + cluster.path("location"))):
-        node = cluster.first(1, *level)
+    for backup in (cluster.path("backup"), "file://" + cluster.path("location")):
+        node = cluster.first(1)
         filled_cluster(cluster, records_in(120, 100))
         take_backup(cluster, cluster.path(f"flushes{node.number}/backup"))
         manifest = _damage(node, 0)

@@ -87,14 +87,13 @@ def test_an_import_if_absent_logs_only_the_absent_keys(cluster):
 
 
 def test_an_import_if_absent_works_where_a_lookup_fails(cluster):
-    """At format level 1, and if the existing values exceed what a batch may get."""
-    for flags, value in ((["--format-level", "1"], "newer"), ([], "n" * 300_000)):
-        node = cluster.new_node("--shards", "1", *flags).start()
-        _import(cluster, node, _rows(KEYS[:600:20], value))
-        answer = _import(cluster, node, _rows(KEYS[:600]), "--if-absent")
-        expect(answer == {"written": 570, "failed": 0, "skipped": 30}, f"{answer}")
-        kept = sorted(key for key, row in _export(cluster, node).items() if row["value"] == value)
-        expect(kept == KEYS[:600:20], f"{kept}")
+    """The existing values exceed what a batch may get."""
+    node, value = cluster.new_node("--shards", "1").start(), "n" * 300_000
+    _import(cluster, node, _rows(KEYS[:600:20], value))
+    answer = _import(cluster, node, _rows(KEYS[:600]), "--if-absent")
+    expect(answer == {"written": 570, "failed": 0, "skipped": 30}, f"{answer}")
+    kept = sorted(key for key, row in _export(cluster, node).items() if row["value"] == value)
+    expect(kept == KEYS[:600:20], f"{kept}")
 
 
 def test_a_resumed_restore_writes_only_what_is_left(cluster):
@@ -237,9 +236,8 @@ def test_an_export_keeps_a_snapshot_alive_while_its_output_blocks(cluster):
 
 
 def test_a_backup_says_that_it_holds_no_single_instant(cluster):
-    old, new = cluster.first(2, "--format-level", "5"), cluster.first(2)
-    for name, node, flags, cause in (("a", old, [], b"level 6"), ("b", new, [], None),
-                                     ("c", new, ["--partial"], b"without --partial")):
+    node = cluster.first(2)
+    for name, flags, cause in (("a", [], None), ("b", ["--partial"], b"without --partial")):
         said = run(cluster, "backup", *flags, cluster.path(name), node=node).stderr
         expect((b"no single instant" in said) == bool(cause) and (cause or b"") in said, f"{said}")
     expect(b"one instant" in b" ".join(run(cluster, "help", "backup").stdout.split()), "the help")

@@ -269,13 +269,6 @@ def test_pruning_keeps_the_last_backup_of_each_day(cluster):
     _run(cluster, "backups", "prune", url, "--keep", "1d", status=1, says="is missing")
 
 
-def test_a_cluster_below_level_6_is_refused(cluster):
-    node = cluster.first(1, "--format-level", "5")
-    _, url = _location(cluster)
-    _run(cluster, "backup", url, node=node, status=1, says="upgrade finalize")
-    expect(_listed(cluster, url) == [], "a backup was stored")
-
-
 def test_mistakes_create_nothing_and_show_no_secret(cluster):
     node = cluster.first(shards=1)
     path, url = _location(cluster)

@@ -67,11 +67,6 @@ Result<LocationBackupReport> BackUpToLocation(const Repository& repository,
                                               client::NodeCaller& calls, Client& db) {
   const auto map = calls.FetchMap(request.timeout);
   if (!map) return map.error();
-  if (!HasReadSnapshots(calls, db, request.timeout)) {
-    return Error(Errc::kImpossible,
-                 "a backup to a location needs format level 6: upgrade all nodes, then run `decree "
-                 "upgrade finalize`");
-  }
   const ClusterId cluster = (*map)->cluster;
   const auto upload = Upload::Begin(repository, {cluster.value, request.full, request.take_over});
   if (!upload) return upload.error();

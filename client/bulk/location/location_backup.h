@@ -27,8 +27,8 @@ struct LocationBackupReport : CopyReport {
   std::uint64_t bytes_uploaded = 0;
 };
 
-// `calls` and `db` must reach the same cluster. kImpossible: it is below format level 6, or a clock
-// is wrong. The other errors are those of Upload and of the store. A failed backup is not resumed.
+// `calls` and `db` must reach the same cluster. kImpossible: a clock is wrong. The other errors are
+// those of Upload and of the store. A failed backup is not resumed.
 Result<LocationBackupReport> BackUpToLocation(const Repository& repository,
                                               const LocationBackupRequest& request,
                                               client::NodeCaller& calls, Client& db);

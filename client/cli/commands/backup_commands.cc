@@ -76,8 +76,8 @@ void WarnOfDamage(Context& context, const bulk::DamagedShards& damaged) {
 }
 
 // Warns of what the copy lacks, and adds the fields that every backup has.
-void ReportCopy(Context& context, const BackupArgs& args, const bulk::CopyReport& run,
-                const ShardGaps& gaps, json::object& answer) {
+void ReportCopy(Context& context, const bulk::CopyReport& run, const ShardGaps& gaps,
+                json::object& answer) {
   for (const auto& [shard, why] : run.refusals) {
     context.err << "decree: warning: cannot copy shard " << shard << ": " << Printable(why) << '\n';
   }
@@ -97,10 +97,7 @@ void ReportCopy(Context& context, const BackupArgs& args, const bulk::CopyReport
                    "backup holds each transaction whole, but its shards are of different moments\n";
   } else if (!run.one_instant) {
     context.err << "note: this backup holds each transaction whole, but no single instant; one "
-                   "instant needs "
-                << (args.partial ? "a backup without --partial\n"
-                                 : "format level 6: upgrade all nodes, then run `decree upgrade "
-                                   "finalize`\n");
+                   "instant needs a backup without --partial\n";
   }
 }
 
@@ -117,7 +114,7 @@ int Report(Context& context, const BackupArgs& args, const bulk::BackupReport& r
                       {"bytes_read", read},
                       {"base", base},
                       {"begun", manifest.begun_ms}};
-  ReportCopy(context, args, run, manifest.GapsById(), answer);
+  ReportCopy(context, run, manifest.GapsById(), answer);
   answer["time"] = manifest.begun_ms;  // the only time that a directory records
   answer["bytes_uploaded"] = read;
   Table table{{"backup", options.directory}, {}};
@@ -129,8 +126,7 @@ int Report(Context& context, const BackupArgs& args, const bulk::BackupReport& r
   return context.Show(answer, table);
 }
 
-int Report(Context& context, const BackupArgs& args, const std::string& location,
-           const bulk::LocationBackupReport& run) {
+int Report(Context& context, const std::string& location, const bulk::LocationBackupReport& run) {
   if (!run.base_status) {
     context.err << "decree: warning: this is a full backup, because the previous one is damaged: "
                 << Printable(run.base_status.error().detail()) << '\n';
@@ -140,7 +136,7 @@ int Report(Context& context, const BackupArgs& args, const std::string& location
   json::object answer{{"directory", location},        {"shards", index.shards.size()},
                       {"bytes", index.Bytes()},       {"bytes_read", run.bytes_read},
                       {"base", base},                 {"begun", index.begun_ms}};
-  ReportCopy(context, args, run, {}, answer);
+  ReportCopy(context, run, {}, answer);
   answer["time"] = index.id.time_ms;
   answer["bytes_uploaded"] = run.bytes_uploaded;
   answer["cluster"] = ToHex64(index.id.cluster);
@@ -237,7 +233,7 @@ int MakeLocationBackup(Context& context, const BackupTarget& target, const Backu
                                {args.options.full, args.take_over, context.timeout(),
                                 ShowPhases(context.err, context.err_is_terminal)},
                                calls, db);
-    if (done) return Report(context, args, repository->name(), *done);
+    if (done) return Report(context, repository->name(), *done);
     // The cause may lie with the cluster or with the location.
     return FailAtLocation(context, target, done.error(),
                           "run the backup again; earlier backups are unchanged");
@@ -349,8 +345,8 @@ void AddBackupCommand(CLI::App& app, Context& context) {
   auto* backup = app.add_subcommand(
       "backup",
       "Back up a running cluster to a directory or a location, or verify a backup.\n"
-      "The backup holds the store as of one instant, with its TTLs. Below format level 6 or with "
-      "--partial, its shards may be of different moments, and the command says so.\n"
+      "The backup holds the store as of one instant, with its TTLs. With --partial, its "
+      "shards may be of different moments, and the command says so.\n"
       "A location is s3://BUCKET/PATH or file:///PATH. It holds many backups, and each uploads "
       "only what is new. For a schedule, use decreed --backup-to.");
   backup->require_subcommand(0, 1);

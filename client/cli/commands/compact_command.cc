@@ -75,22 +75,6 @@ Result<bool> AwaitCompaction(Context& context, json::value& compaction) {
   return true;
 }
 
-bool ShardExists(Context& context, const std::string& shard) {
-  const auto reply = context.db().Admin("GET", "/v1/admin/shards/" + shard, "");
-  return reply && reply->status == 200;
-}
-
-// A placement leader of release 0.1.0 does not know the route, and says only that.
-int FailToStartCompaction(Context& context, const std::string& shard, std::uint32_t status,
-                          const json::value& problem) {
-  const std::string detail = Field(problem, "detail");
-  if (status == kHttpNotFound && (shard.empty() || ShardExists(context, shard))) {
-    return context.FailWith(kExitError, "the placement leader runs a release without compaction",
-                            "upgrade all nodes");
-  }
-  return context.FailWith(ExitOfStatus(status), Field(problem, "code") + ": " + detail);
-}
-
 int RunCompact(Context& context, const std::string& shard) {
   const InterruptGuard guard(InterruptGuard::End::kSoon);
   json::object request;
@@ -106,8 +90,10 @@ int RunCompact(Context& context, const std::string& shard) {
       return context.FailWith(kExitError,
                               "the response is not valid JSON: " + Excerpt(reply->body));
     }
-    if (reply->status >= 400)
-      return FailToStartCompaction(context, shard, reply->status, compaction);
+    if (reply->status >= 400) {
+      return context.FailWith(ExitOfStatus(reply->status),
+                              Field(compaction, "code") + ": " + Field(compaction, "detail"));
+    }
     const Result<bool> finished = AwaitCompaction(context, compaction);
     if (Interrupted()) {
       return context.FailWith(kExitInterrupted, "interrupted; the compaction continues",

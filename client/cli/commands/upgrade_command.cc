@@ -11,10 +11,6 @@ int FinalizeUpgrade(Context& context) {
   int exit = kExitOk;
   const auto cluster = context.AdminGet("/v1/admin/cluster", &exit);
   if (!cluster) return exit;
-  if (Number(*cluster, "format_level") == 0) {
-    return context.FailWith(kExitError, "node " + Field(*cluster, "leader") + " runs release 0.1.0",
-                            "upgrade all nodes first");
-  }
   const auto answer = context.Admin("POST", "/v1/admin/upgrade:finalize", json::value(), &exit);
   if (!answer) return exit;
   // An older placement leader knows no level above its own, and reports success.

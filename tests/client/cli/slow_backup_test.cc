@@ -73,7 +73,9 @@ TEST_F(SlowBackupTest, ABackupWithoutAFenceKeepsItsFilesOpen) {
   ClientOptions options;
   options.endpoints = {server_.address()};
   const Client db = Client::Connect(options).value();
-  EXPECT_FALSE(BackUp({{.directory = directory->path() + "/backup"}}, calls_, db));
+  BackupRequest request{{.directory = directory->path() + "/backup"}};
+  request.partial = true;
+  EXPECT_FALSE(BackUp(request, calls_, db));
   EXPECT_EQ(touched_id_, 7U);
 }
 
