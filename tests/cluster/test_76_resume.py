@@ -8,7 +8,6 @@ from pathlib import Path
 
 from backups import take_backup
 from harness import die_with_parent, expect
-from peer import hash64
 
 FIRST = b'{"key":"r/1","value":"old"}\n'
 BAD = b'{"key":"r/bad"}\n'
@@ -191,21 +190,6 @@ def test_the_advice_can_be_pasted(cluster):
     _run(cluster, "backup", "verify", cluster.path("a backup"))
 
 
-def test_the_state_of_an_earlier_release_resumes_with_a_warning(cluster):
-    cluster.first(shards=1)
-    path = Path(cluster.path("f.tsv"))
-    path.write_bytes(b"a\t1\nb\t2\n")
-    for options, value in ((["--if-absent"], b"newer"), ([], b"2")):
-        _run(cluster, "put", "b", "newer")
-        Path(f"{path}.decree-import").write_text("1 %d\n" % hash64(b"a\t1"))
-        done = _run(cluster, "import", "--resume", *options, path)
-        expect(_run(cluster, "scan").stdout == b"b\t" + value + b"\n", f"{done}")
-        expect((b"whether --if-absent was given" in done.stderr) != bool(options), f"{done}")
-    Path(f"{path}.decree-import").touch()  # as on a full disk
-    expect(b"earlier release" in _run(cluster, "import", "--resume", path).stderr, "no warning")
-    expect(_run(cluster, "get", "a").stdout == b"1", "it has not started at the beginning")
-
-
 def test_a_damaged_or_special_state_is_refused(cluster):
     cluster.first(shards=1)
     _run(cluster, "put", "r/2", "newer")
@@ -214,7 +198,6 @@ def test_a_damaged_or_special_state_is_refused(cluster):
     _run(cluster, "import", "--if-absent", path, status=1)
     path.write_bytes(FIRST + FIXED + LAST)
     whole = state.read_bytes()
-    # The first line alone is what an earlier release reads, and it refuses that in the same way.
     damaged = [whole[:size] for size in range(4, len(whole), 4)] + [whole.replace(b"if-", b"fi-")]
     for make in (*(lambda path, data=data: path.write_bytes(data) for data in damaged), os.mkfifo,
                  lambda path: path.symlink_to("/dev/zero"),

@@ -9,7 +9,6 @@
 #include "client/cli/bulk/file_access.h"
 #include "client/cli/descriptor.h"
 #include "client/cli/output.h"
-#include "kv/base/check.h"
 #include "kv/base/frame.h"
 #include "kv/text/whole_text.h"
 
@@ -21,8 +20,6 @@ constexpr char kJobStateFormat[] = "decree job 1";
 
 std::string CheckLine(std::string_view body) { return "check " + ToHex64(Hash64(body)) + "\n"; }
 
-// Earlier releases read only the first line, and would ignore the options. No input has the digest
-// 1 at line 0, so they refuse to resume. An unreadable line would make them start again instead.
 std::string JobStateText(const JobState& state) {
   const std::string position =
       std::to_string(state.position.line) + " " + std::to_string(state.position.digest);
@@ -37,10 +34,6 @@ std::string JobStateText(const JobState& state) {
 std::optional<JobState> ParseJobState(const std::string& text) {
   std::istringstream in(text);
   JobState state;
-  // Earlier releases did not sync the file, and left it empty on a full disk.
-  if (!text.empty() && !(in >> state.position.line >> state.position.digest)) return std::nullopt;
-  state.legacy = (in >> std::ws).eof();
-  if (state.legacy) return state;
   for (std::string line; std::getline(in, line);) {
     std::istringstream words(line);
     std::string kind;
@@ -75,11 +68,10 @@ Result<std::optional<JobState>> ReadJobState(const std::string& path) {
     if (!content) return Error(Errc::kIo, "cannot read " + path + ": " + content.error().detail());
     if (auto state = ParseJobState(*content)) return state;
   }
-  return Error(Errc::kCorruption, path + " is damaged, or was written by a later release");
+  return Error(Errc::kCorruption, path + " is damaged, or was written by another release");
 }
 
 Status WriteJobState(const std::string& path, const JobState& state) {
-  DECREE_CHECK(!state.legacy);
   const std::string next = path + ".new";
   const std::string content = JobStateText(state);
   const Descriptor file(CreateNewFile(next));

@@ -1,6 +1,6 @@
 // The file in which an unfinished import, export or backup keeps what a resume must know:
 //
-//   0 1                          what releases before 0.7.0 read; see JobStateText
+//   0 1                          the position if there are no options; it is not used
 //   decree job 1
 //   cluster 9f3c0a1b2d4e5f60
 //   position 1200 7716372817263  of an import: the line and the digest up to it
@@ -30,7 +30,6 @@ struct JobState {
   JobOptions options;
   std::uint64_t cluster = 0;  // 0: the job has done nothing yet, so any option may still change
   ImportPosition position;
-  bool legacy = false;  // written before 0.7.0, so it has only a position
 };
 
 // Returns nothing if there is no file. kCorruption: it is damaged, oversized or special.

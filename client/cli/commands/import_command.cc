@@ -42,7 +42,7 @@ void ResetState(const std::string& file, const JobOptions& options) {
   }
 }
 
-bool HasWritten(const JobState& state) { return state.legacy || state.cluster != 0; }
+bool HasWritten(const JobState& state) { return state.cluster != 0; }
 
 std::uint64_t InputBytes(const std::string& file) {
   std::error_code none;
@@ -170,12 +170,10 @@ class ImportRun {
   int Run(std::uint32_t shards, std::uint64_t cluster) {
     const Place done = saved_.position;
     if (!PassOver(done) && reader_.status()) {
-      return context_.FailWith(
-          kExitError,
-          args_.file + " differs from the file that was imported up to " + reader_.unit() + " " +
-              std::to_string(done.line),
-          std::string(saved_.legacy ? "use the same options, or " : "") +
-              "run again without --resume to import the whole file");
+      return context_.FailWith(kExitError,
+                               args_.file + " differs from the file that was imported up to " +
+                                   reader_.unit() + " " + std::to_string(done.line),
+                               "run again without --resume to import the whole file");
     }
     // A pipe cannot be read twice, so only its start is checked before the first write.
     std::vector<std::pair<Place, Result<Record>>> first;
@@ -330,13 +328,11 @@ std::optional<int> ResumeImport(Context& context, const ImportArgs& args, Resuma
   const auto found = ReadJobState(path);
   if (!found) return job.RefuseState(context, found.error(), path);
   saved = found->value_or(JobState());
-  if (*found && !saved.legacy) return job.Resume(context, saved, path);
+  if (*found) return job.Resume(context, saved, path);
   if (args.if_absent) return std::nullopt;
   context.err << "warning: " << Printable(path)
-              << (saved.legacy ? " is from an earlier release, and does not say whether "
-                                 "--if-absent was given"
-                               : " does not exist, so the import starts at the beginning")
-              << "; existing keys are overwritten\n";
+              << " does not exist, so the import starts at the beginning; existing keys are "
+                 "overwritten\n";
   return std::nullopt;
 }
 

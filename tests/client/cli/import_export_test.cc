@@ -76,13 +76,6 @@ TEST_F(ImportExportTest, ResumesWithinAJsonArrayOnOneLine) {
   EXPECT_EQ(store_.rows, (Rows{{"b", "2"}}));
 }
 
-TEST_F(ImportExportTest, ResumesFromTheStateFileOfRelease010) {
-  const std::string path = Write("in.tsv", "a\t1\r\n\r\nb\t2\r\nc\t3\r\n");
-  Write("in.tsv.decree-import", "3 " + std::to_string(Hash64("a\t1") * 31 + Hash64("b\t2")) + "\n");
-  EXPECT_EQ(Run({"import", "--resume", path}), kExitOk) << err_.str();
-  EXPECT_EQ(store_.rows, (Rows{{"c", "3"}}));
-}
-
 TEST_F(ImportExportTest, AFirstKeyThatStartsWithAByteOrderMarkRoundTrips) {
   const Rows rows = {{"\uFEFFkey", "value"}};
   store_.rows = rows;
