@@ -182,9 +182,7 @@ Result<std::int64_t> Transaction::Add(std::string_view key, std::int64_t delta) 
   const Result<Value> old = Get(key);
   if (!old && old.error() != Errc::kNotFound) return old.error();
   Result<std::int64_t> sum = AddToCounter(old ? old->value : "0", delta);
-  // Below format level 4 a put cannot keep a TTL, so it asks for that only if there may be one.
-  const bool may_expire = writes_.contains(key) || (old && old->expires_at);
-  if (sum) Put(key, std::to_string(*sum), may_expire ? kKeepTtl : std::chrono::milliseconds());
+  if (sum) Put(key, std::to_string(*sum), kKeepTtl);
   return sum;
 }
 

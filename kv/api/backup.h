@@ -23,7 +23,7 @@ struct BackupSlot {
 // kBackupOpen -> FrozenShard, all of one slot. kBusy: the replica is behind, or its node serves
 // enough; ask again, or another one.
 //
-// From format level 3 it can take two steps, so that only the first needs the shard's fence.
+// It can take two steps, so that only the first needs the shard's fence.
 // kNewCut fixes the moment, without I/O, and answers with an id and no files. That id then gets the
 // files of that moment. It is kept and closed like the id of files.
 inline constexpr std::uint64_t kNewCut = 0;

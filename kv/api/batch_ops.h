@@ -7,19 +7,16 @@
 #include <cstdint>
 #include <string_view>
 
-#include "kv/base/format_level.h"
-
 namespace decree {
 
 enum class BatchOpKind : std::uint8_t {
   kPut = 0,
   kDelete = 1,
   kCheck = 2,  // changes nothing, but its condition must hold
-  // Format level 2.
   kGet = 3,
   kAdd = 4,         // adds `value` to the key's value; both are signed 64-bit decimal numbers
   kTouch = 5,       // writes the key again with its value; an absent key is a false condition
-  kCheckRange = 6,  // format level 4; see kv/api/range_check.h
+  kCheckRange = 6,  // see kv/api/range_check.h
   kMax = kCheckRange
 };
 
@@ -39,26 +36,25 @@ struct BatchOpTraits {
   bool reads_old_value;
   Effect effect;
   Returns returns;
-  FormatLevel since_level;
 };
 
 inline constexpr auto kBatchOps = [] {
   using T = BatchOpTraits;
   return std::to_array<T>({
       {BatchOpKind::kPut, "put", T::Operand::kValue, T::Ttl::kOptional, T::Conditions::kAny, false,
-       T::Effect::kStores, T::Returns::kNothing, kFirstFormatLevel},
+       T::Effect::kStores, T::Returns::kNothing},
       {BatchOpKind::kDelete, "delete", T::Operand::kNone, T::Ttl::kNone, T::Conditions::kVersion,
-       false, T::Effect::kDeletes, T::Returns::kNothing, kFirstFormatLevel},
+       false, T::Effect::kDeletes, T::Returns::kNothing},
       {BatchOpKind::kCheck, "check", T::Operand::kNone, T::Ttl::kNone, T::Conditions::kRequired,
-       false, T::Effect::kNone, T::Returns::kNothing, kFirstFormatLevel},
+       false, T::Effect::kNone, T::Returns::kNothing},
       {BatchOpKind::kGet, "get", T::Operand::kNone, T::Ttl::kNone, T::Conditions::kNone, true,
-       T::Effect::kNone, T::Returns::kOldValue, kFormatLevel2},
+       T::Effect::kNone, T::Returns::kOldValue},
       {BatchOpKind::kAdd, "add", T::Operand::kDelta, T::Ttl::kOptional, T::Conditions::kAny, true,
-       T::Effect::kStores, T::Returns::kNumber, kFormatLevel2},
+       T::Effect::kStores, T::Returns::kNumber},
       {BatchOpKind::kTouch, "touch", T::Operand::kNone, T::Ttl::kRequired, T::Conditions::kVersion,
-       true, T::Effect::kRewrites, T::Returns::kNothing, kFormatLevel2},
+       true, T::Effect::kRewrites, T::Returns::kNothing},
       {BatchOpKind::kCheckRange, "check_range", T::Operand::kRange, T::Ttl::kNone,
-       T::Conditions::kNone, false, T::Effect::kNone, T::Returns::kNothing, kFormatLevel4},
+       T::Conditions::kNone, false, T::Effect::kNone, T::Returns::kNothing},
   });
 }();
 static_assert(

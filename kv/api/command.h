@@ -38,14 +38,14 @@ enum class CommandKind : std::uint8_t {
   kMax = kRecount
 };
 
-// Format level 3: the `value` of a kMark that asks for the apply hash, so that no row is read.
+// The `value` of a kMark that asks for the apply hash, so that no row is read.
 inline constexpr std::string_view kHashMark = "hash";
 
 // A restore and an unsafe recovery skip to the version of their wall time. No shard takes a million
 // writes a second, so that is above all versions that clients have seen.
 inline constexpr std::uint64_t kVersionsPerMs = 1000;
 
-// Format level 4: the `ttl_ms` of a put that keeps the key's expiry.
+// The `ttl_ms` of a put that keeps the key's expiry.
 inline constexpr auto kKeepTtlMs = static_cast<std::uint64_t>(kKeepTtl.count());
 
 enum class ConditionKind : std::uint8_t {

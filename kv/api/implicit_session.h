@@ -1,4 +1,4 @@
-// Sessions for clients that do not know the shards, as over HTTP. Format level 5.
+// Sessions for clients that do not know the shards, as over HTTP.
 //
 // Such a client cannot send kOpenSession, so its first command opens the session in each shard. A
 // late duplicate must not open it again after the shard has forgotten it. The session therefore

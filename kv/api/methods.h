@@ -92,57 +92,52 @@ struct MethodTraits {
   Callers callers;
   Executor executor;
   Load load;
-  FormatLevel since_level;  // below it, a node may lack the method
 };
 
 // The types are those of a method's first release. The header that defines a body also has any
 // longer forms, and says when they are sent.
-//   name, number, callers, executor, load, format level, request, response
-#define DECREE_METHODS(ROW)                                                                       \
-  ROW(kGetMap, 0, kReaders, kControl, kOther, 1, void, ShardMap)                                  \
-  ROW(kWrite, 1, kWriters, kRange, kWrite, 1, BasicCommand<std::string>, CommandResult)           \
-  ROW(kRead, 2, kReaders, kRange, kGet, 1, ReadRequest, ReadResult)                               \
-  ROW(kScan, 3, kReaders, kRange, kScan, 1, ScanRequest, ScanResult)                              \
-  ROW(kAdmin, 4, kAdmins, kControl, kOther, 1, AdminRequest, AdminResponse)                       \
-  ROW(kWatch, 5, kReaders, kRange, kPoll, 1, WatchRequest, WatchResult)                           \
-  ROW(kReadMany, 6, kReaders, kRange, kGet, 1, ReadManyRequest, ReadManyResult)                   \
-  ROW(kScanShards, 7, kReaders, kRange, kScan, 2, ScanShardsRequest, ScanShardsResult)            \
-  ROW(kBackupSlot, 8, kReaders, kRange, kOther, 1, void, BackupSlot)                              \
-  ROW(kBackupOpen, 9, kReaders, kRange, kOther, 1, BackupOpen, FrozenShard)                       \
-  ROW(kBackupRead, 10, kReaders, kWorker, kOther, 1, BackupRead, RawBytes)                        \
-  ROW(kBackupClose, 11, kReaders, kWorker, kOther, 1, BackupClose, void)                          \
-  ROW(kCompact, 12, kMembers, kWorker, kOther, 2, node::CompactRequest, node::CompactProgress)    \
-  ROW(kRaiseFormat, 13, kMembers, kControl, kOther, 2, node::RaiseFormat, FormatLevel)            \
-  ROW(kReportChanges, 14, kMembers, kControl, kOther, 2, node::ReportChanges, node::ReportAnswer) \
-  ROW(kReadClock, 15, kMembers, kControl, kOther, 2, void, WallMs)                                \
-  ROW(kJoin, 16, kNodes, kControl, kOther, 1, node::JoinRequest, node::JoinAnswer)                \
-  ROW(kGather, 17, kNodes, kControl, kOther, 1, void, node::GatherAnswer)                         \
-  ROW(kReport, 18, kMembers, kControl, kOther, 1, rebalance::NodeReport, node::ReportAnswer)      \
-  ROW(kCreateReplica, 19, kMembers, kControl, kOther, 1, rebalance::CreateReplica, void)          \
-  ROW(kDestroyReplica, 20, kMembers, kControl, kOther, 1, rebalance::DestroyReplica, void)        \
-  ROW(kReplicaStatus, 21, kMembers, kWorker, kOther, 1, rebalance::StatusRequest,                 \
-      rebalance::ReplicaStatus)                                                                   \
-  ROW(kChangeMembers, 22, kMembers, kWorker, kOther, 1, rebalance::ChangeMembers,                 \
-      rebalance::TransferAnswer)                                                                  \
-  ROW(kSnapshotOpen, 23, kMembers, kWorker, kOther, 1, node::SnapshotOpen, node::SnapshotInfo)    \
-  ROW(kSnapshotRead, 24, kMembers, kWorker, kOther, 1, node::SnapshotRead, RawBytes)              \
-  ROW(kSnapshotClose, 25, kMembers, kWorker, kOther, 1, node::SnapshotClose, void)                \
-  ROW(kRelay, 26, kMembers, kControl, kOther, 1, RelayedCall, RawBytes)                           \
-  ROW(kReadBatch, 27, kMembers, kRange, kGet, 2, txn::ReadBatch, CommandResult)                   \
-  ROW(kSubscribe, 28, kReaders, kWorker, kPoll, 4, SubscribeRequest, SubscribeResult)             \
-  ROW(kTakeReadSnapshot, 29, kReaders, kRange, kOther, 6, TakeReadSnapshot, TakenReadSnapshot)    \
-  ROW(kReleaseReadSnapshot, 30, kReaders, kWorker, kOther, 6, ReleaseReadSnapshot, void)          \
-  ROW(kReadSnapshotStep, 31, kMembers, kWorker, kOther, 6, node::ReadSnapshotStep,                \
+//   name, number, callers, executor, load, request, response
+#define DECREE_METHODS(ROW)                                                                    \
+  ROW(kGetMap, 0, kReaders, kControl, kOther, void, ShardMap)                                  \
+  ROW(kWrite, 1, kWriters, kRange, kWrite, BasicCommand<std::string>, CommandResult)           \
+  ROW(kRead, 2, kReaders, kRange, kGet, ReadRequest, ReadResult)                               \
+  ROW(kScan, 3, kReaders, kRange, kScan, ScanRequest, ScanResult)                              \
+  ROW(kAdmin, 4, kAdmins, kControl, kOther, AdminRequest, AdminResponse)                       \
+  ROW(kWatch, 5, kReaders, kRange, kPoll, WatchRequest, WatchResult)                           \
+  ROW(kReadMany, 6, kReaders, kRange, kGet, ReadManyRequest, ReadManyResult)                   \
+  ROW(kScanShards, 7, kReaders, kRange, kScan, ScanShardsRequest, ScanShardsResult)            \
+  ROW(kBackupSlot, 8, kReaders, kRange, kOther, void, BackupSlot)                              \
+  ROW(kBackupOpen, 9, kReaders, kRange, kOther, BackupOpen, FrozenShard)                       \
+  ROW(kBackupRead, 10, kReaders, kWorker, kOther, BackupRead, RawBytes)                        \
+  ROW(kBackupClose, 11, kReaders, kWorker, kOther, BackupClose, void)                          \
+  ROW(kCompact, 12, kMembers, kWorker, kOther, node::CompactRequest, node::CompactProgress)    \
+  ROW(kRaiseFormat, 13, kMembers, kControl, kOther, node::RaiseFormat, FormatLevel)            \
+  ROW(kReportChanges, 14, kMembers, kControl, kOther, node::ReportChanges, node::ReportAnswer) \
+  ROW(kReadClock, 15, kMembers, kControl, kOther, void, WallMs)                                \
+  ROW(kJoin, 16, kNodes, kControl, kOther, node::JoinRequest, node::JoinAnswer)                \
+  ROW(kGather, 17, kNodes, kControl, kOther, void, node::GatherAnswer)                         \
+  ROW(kReport, 18, kMembers, kControl, kOther, rebalance::NodeReport, node::ReportAnswer)      \
+  ROW(kCreateReplica, 19, kMembers, kControl, kOther, rebalance::CreateReplica, void)          \
+  ROW(kDestroyReplica, 20, kMembers, kControl, kOther, rebalance::DestroyReplica, void)        \
+  ROW(kReplicaStatus, 21, kMembers, kWorker, kOther, rebalance::StatusRequest,                 \
+      rebalance::ReplicaStatus)                                                                \
+  ROW(kChangeMembers, 22, kMembers, kWorker, kOther, rebalance::ChangeMembers,                 \
+      rebalance::TransferAnswer)                                                               \
+  ROW(kSnapshotOpen, 23, kMembers, kWorker, kOther, node::SnapshotOpen, node::SnapshotInfo)    \
+  ROW(kSnapshotRead, 24, kMembers, kWorker, kOther, node::SnapshotRead, RawBytes)              \
+  ROW(kSnapshotClose, 25, kMembers, kWorker, kOther, node::SnapshotClose, void)                \
+  ROW(kRelay, 26, kMembers, kControl, kOther, RelayedCall, RawBytes)                           \
+  ROW(kReadBatch, 27, kMembers, kRange, kGet, txn::ReadBatch, CommandResult)                   \
+  ROW(kSubscribe, 28, kReaders, kWorker, kPoll, SubscribeRequest, SubscribeResult)             \
+  ROW(kTakeReadSnapshot, 29, kReaders, kRange, kOther, TakeReadSnapshot, TakenReadSnapshot)    \
+  ROW(kReleaseReadSnapshot, 30, kReaders, kWorker, kOther, ReleaseReadSnapshot, void)          \
+  ROW(kReadSnapshotStep, 31, kMembers, kWorker, kOther, node::ReadSnapshotStep,                \
       node::ReadSnapshotStepResult)
 
 // NOLINTBEGIN(bugprone-macro-parentheses): the arguments are names and types
-#define DECREE_METHOD_TRAITS(name, number, callers, executor, load, level, request, response) \
-  MethodTraits{#name,                                                                         \
-               number,                                                                        \
-               MethodTraits::Callers::callers,                                                \
-               MethodTraits::Executor::executor,                                              \
-               MethodTraits::Load::load,                                                      \
-               level},
+#define DECREE_METHOD_TRAITS(name, number, callers, executor, load, request, response)          \
+  MethodTraits{#name, number, MethodTraits::Callers::callers, MethodTraits::Executor::executor, \
+               MethodTraits::Load::load},
 inline constexpr std::array kMethods{DECREE_METHODS(DECREE_METHOD_TRAITS)};
 #undef DECREE_METHOD_TRAITS
 
@@ -152,7 +147,7 @@ enum class Method : std::uint8_t { DECREE_METHODS(DECREE_METHOD_NAME) kMax = kMe
 
 template <Method>
 struct MethodTypes;
-#define DECREE_METHOD_TYPES(method, index, callers, executor, load, level, request, response)   \
+#define DECREE_METHOD_TYPES(method, index, callers, executor, load, request, response)          \
   template <>                                                                                   \
   struct MethodTypes<Method::method> {                                                          \
     static_assert(kMethods[index].name == #method, "the rows must be in the order of numbers"); \

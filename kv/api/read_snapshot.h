@@ -1,5 +1,4 @@
 // What clients and nodes tell each other about read snapshots (docs/internals/read-snapshots.md).
-// Format level 6.
 #pragma once
 
 #include <chrono>

@@ -17,7 +17,7 @@
 
 namespace decree {
 
-// The view of a shard that a read snapshot has pinned (kv/api/read_snapshot.h). Format level 6.
+// The view of a shard that a read snapshot has pinned (kv/api/read_snapshot.h).
 struct ViewRef {
   std::uint64_t snapshot = 0;  // 0: the request is for the present rows
   NodeId holder;

@@ -1,4 +1,4 @@
-// What clients and shards tell each other about splits (docs/internals/splits.md). Format level 3.
+// What clients and shards tell each other about splits (docs/internals/splits.md).
 #pragma once
 
 #include <cstdint>

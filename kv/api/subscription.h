@@ -1,4 +1,4 @@
-// Method::kSubscribe, format level 4: one call that polls many shards of a node for many prefixes.
+// Method::kSubscribe: one call that polls many shards of a node for many prefixes.
 //
 // The node remembers a subscription's prefixes and pending polls, so a call carries only changes.
 // Each poll gets one update, after which the subscriber polls that shard again. The node holds a
@@ -60,7 +60,7 @@ struct SubscribeRequest {
   std::vector<SubscribedPrefix> removed;
   std::vector<ShardPoll> polls;
   std::vector<ShardId> flushes;  // whose polls are to stop waiting
-  // Format level 5. The second needs the first.
+  // The second needs the first.
   Trailing<bool> with_times = {};
   TrailingVector<ShardAdvance> advances = {};
   DECREE_FIELDS(id, sequence, prefix, added, removed, polls, flushes, with_times, advances)

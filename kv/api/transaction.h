@@ -1,5 +1,5 @@
 // The messages of transactions across shards (docs/internals/transactions.md). Every one is
-// answered with a CommandResult. They are stored in logs and rows, and need format level 2.
+// answered with a CommandResult. They are stored in logs and rows.
 #pragma once
 
 #include <algorithm>
@@ -72,14 +72,14 @@ struct Decision {
 using Positions = std::vector<std::uint32_t>;
 
 // For each operation that a message carries, the size of the largest value that the coordinator has
-// memory for. Empty: any size. Format level 3.
+// memory for. Empty: any size.
 using ValueLimits = TrailingVector<std::uint32_t>;
 // The code of an answer in which a value would exceed its limit. Nothing is locked, and `detail`
 // holds the ValueSizes.
 inline constexpr Errc kValuesWithheld = Errc::kConflict;
 using ValueSizes = std::vector<std::uint32_t>;
 
-// As Prepare::keep_ms, from format level 5 on: as long as an idempotency key if the shard has room
+// As Prepare::keep_ms: as long as an idempotency key if the shard has room
 // to spare, and otherwise for a minute. So no rate of such batches fills the shard for an hour.
 inline constexpr std::uint64_t kKeepIfRoomMs = UINT64_MAX;
 
@@ -178,7 +178,7 @@ enum class HomeRule : std::uint8_t {
   // The home's keys are taken last, so batches of two shards cannot deadlock each other.
   kHighestShard,
   // The highest shard with an add, if there is one. The home's keys are never locked, so batches
-  // that share a counter do not wait for each other. Format level 3.
+  // that share a counter do not wait for each other.
   kCounter,
 };
 
@@ -193,25 +193,6 @@ std::uint64_t HomeHashOf(const Ops& ops, HomeRule rule) {
     best = std::max(best, {preferred, !IsRange(op.kind), HashSpanOf(op).last});
   }
   return std::get<std::uint64_t>(best);
-}
-
-// The format level from which a client may send the command.
-template <class Bytes>
-FormatLevel RequiredLevel(const BasicCommand<Bytes>& command) {
-  if (command.ttl_ms == kKeepTtlMs) return kFormatLevel4;
-  FormatLevel level = command.kind <= CommandKind::kSkip ? kFirstFormatLevel : kFormatLevel2;
-  for (const auto& op : command.ops) {
-    level =
-        std::max(level, op.ttl_ms == kKeepTtlMs ? kFormatLevel4 : TraitsOf(op.kind).since_level);
-  }
-  return level;
-}
-inline Error BelowRequiredLevel(FormatLevel required) {
-  const std::string what = required == kFormatLevel2
-                               ? "batches across shards and the operations get, add and touch"
-                               : "range checks and keeping a TTL";
-  return {Errc::kImpossible, what + " need format level " + std::to_string(required) +
-                                 ": upgrade all nodes, then run 'decree upgrade finalize'"};
 }
 
 }  // namespace decree::txn

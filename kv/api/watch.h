@@ -49,8 +49,8 @@ struct WatchRequest {
   std::uint64_t position = 0;
   std::uint64_t wait_ms = 0;
   std::uint64_t max_bytes = 0;  // of the events of one answer (EventBytes)
-  Trailing<bool> with_expiries = {};  // format level 3
-  Trailing<bool> with_times = {};     // format level 5; only together with the expiries
+  Trailing<bool> with_expiries = {};
+  Trailing<bool> with_times = {};  // only together with the expiries
   // A node sets these two for the polls of a subscription, which are answered with ShardChanges.
   std::shared_ptr<const PrefixFilter> filter = nullptr;
   std::uint64_t subscription = 0;

@@ -247,7 +247,7 @@ void Caller::OnResponse(std::uint64_t id, std::uint64_t attempt, NodeId target,
                    response.info->cause};
   const std::optional<ShardRange> split = RangeInRefusal(response);
   if (split) table_.LearnSplit({split->shard, split->depth}, response.epoch);
-  if (verdict == Verdict::kFinal) return Fail(*call, call->request->Explain(call->refusal.error));
+  if (verdict == Verdict::kFinal) return Fail(*call, Error(call->refusal.error));
   if (call->Is(DeliveryMode::kOpenSession)) SessionsOf(call->destination).refusal = call->refusal;
   if (verdict == Verdict::kSessionLost && call->session) call->session->MarkLost();
   if (verdict == Verdict::kFollow || verdict == Verdict::kStaleMap) ++attempts.redirects;

@@ -23,10 +23,9 @@ KeyedBatch::KeyedBatch(OperationRunner& runner, Operation&& batch, OnceToken onc
   DECREE_CHECK(batch_.kind == OperationKind::kBatch && !batch_.idempotency_key.empty());
 }
 
-// Where both rules give one home, it claims with the rule of earlier releases.
+// Where both rules give one home, it claims with kHighestShard, as stored claims have done.
 void KeyedBatch::Begin() {
-  const txn::HomeRule preferred = PreferredHomeRule(table().format_level());
-  if (HomeBy(preferred) != HomeBy(rule_)) rule_ = preferred;
+  if (HomeBy(txn::HomeRule::kCounter) != HomeBy(rule_)) rule_ = txn::HomeRule::kCounter;
   Claim();
 }
 

@@ -2,7 +2,6 @@
 // until it succeeds or nobody waits any longer. Single-threaded.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -11,7 +10,6 @@
 
 #include "kv/api/shard_map.h"
 #include "kv/base/executor.h"
-#include "kv/base/format_level.h"
 #include "kv/routing/caller_options.h"
 #include "kv/routing/courier.h"
 
@@ -34,9 +32,6 @@ class MapFetcher : public std::enable_shared_from_this<MapFetcher> {
   void Succeed();  // a map has arrived, perhaps by another way: answers who waits with kOk
   void Close();  // answers who waits with kCancelled; nothing is sent or answered afterwards
 
-  // That the cluster is known to have reached.
-  FormatLevel format_level() const { return format_level_; }
-  void OfferFormatLevel(FormatLevel level) { format_level_ = std::max(format_level_, level); }
   const std::string& last_error() const { return last_error_; }
   Errc last_code() const { return last_code_; }
 
@@ -57,7 +52,6 @@ class MapFetcher : public std::enable_shared_from_this<MapFetcher> {
   const CallerOptions options_;
   Arrived arrived_;  // null after Close
   std::vector<Waiter> waiters_;
-  FormatLevel format_level_ = kFirstFormatLevel;
   bool active_ = false;
   std::uint64_t attempt_ = 0;  // only the latest one steers
   unsigned pauses_ = 0;

@@ -105,21 +105,7 @@ class SnapshotOperation final : public CompositeOperation {
       : CompositeOperation(runner, operation.timeout), operation_(std::move(operation)) {}
 
  private:
-  // A node of an earlier release closes the connection when it gets a method that it does not know.
   void Begin() override {
-    if (table().format_level() >= kFormatLevel6) return Continue();
-    table().fetcher().Fetch(
-        runner().executor().Now() + TimeLeft(), [this, self = shared_from_this()](Errc fetched) {
-          if (ended()) return;
-          if (table().format_level() >= kFormatLevel6) return Continue();
-          if (fetched != Errc::kOk) return Cancel(table().MapError());
-          Cancel({Errc::kImpossible,
-                  "read snapshots need format level 6: upgrade all nodes, then run 'decree "
-                  "upgrade finalize'"});
-        });
-  }
-
-  void Continue() {
     operation_.timeout = TimeLeft();
     if (operation_.kind == OperationKind::kTakeSnapshot) return Take();
     if (operation_.kind == OperationKind::kReleaseSnapshot) return Release();

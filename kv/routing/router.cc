@@ -122,7 +122,7 @@ class Router::Runner final : public OperationRunner {
       case OperationKind::kShardCall:
         return send(MakeShardCallRequest(std::move(operation)));
       case OperationKind::kBatch: {
-        if (!once) return send(MakeBatchRequest(std::move(operation), {}, {}));
+        if (!once) return send(MakeBatchRequest(std::move(operation), {}));
         const std::size_t bytes = SizeOf(operation);
         return Run(std::make_shared<KeyedBatch>(*this, std::move(operation), *once),
                    std::move(done), bytes);
@@ -224,10 +224,6 @@ std::size_t Router::under_way() const { return runner_->under_way(); }
 // The copy keeps the table alive if a callback destroys the Router.
 void Router::OfferMap(std::shared_ptr<const ShardMap> map) {
   std::shared_ptr(runner_)->table().OfferMap(std::move(map));
-}
-
-void Router::OfferFormatLevel(FormatLevel level) {
-  runner_->table().fetcher().OfferFormatLevel(level);
 }
 
 std::shared_ptr<const ShardMap> Router::map() const { return runner_->table().map(); }

@@ -15,7 +15,6 @@
 #include <memory>
 
 #include "kv/base/executor.h"
-#include "kv/base/format_level.h"
 #include "kv/routing/caller_options.h"
 #include "kv/routing/courier.h"
 #include "kv/routing/operation.h"
@@ -41,7 +40,6 @@ class Router {
 
   // A newer map, from whoever heard of it. Older ones are ignored.
   void OfferMap(std::shared_ptr<const ShardMap> map);
-  void OfferFormatLevel(FormatLevel level);     // likewise
   std::shared_ptr<const ShardMap> map() const;  // null before the first
   // Those of the map, and the splits that shards have reported since. Null before the first map.
   const std::shared_ptr<const ShardRanges>& ranges() const;

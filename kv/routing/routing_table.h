@@ -34,7 +34,6 @@ class RoutingTable {
   // Both are null until the first map has arrived. The ranges are replaced only if they change.
   const std::shared_ptr<const ShardMap>& map() const { return map_; }
   const std::shared_ptr<const ShardRanges>& ranges() const { return ranges_; }
-  FormatLevel format_level() const { return fetcher_->format_level(); }
   MapFetcher& fetcher() { return *fetcher_; }
 
   // Ignores an older map, and one of another cluster.

@@ -150,13 +150,6 @@ class CommandRequest : public ShardRequest {
   bool Decode(const std::string& body, OperationResult& result) const override {
     return DecodeCommandResult(body, result);
   }
-  // The limits were checked before sending, so a command that a node calls invalid is one that
-  // its release does not know.
-  Error Explain(const Error& refusal) const override {
-    const FormatLevel required = txn::RequiredLevel(command_);
-    if (required == kFirstFormatLevel || refusal != Errc::kInvalidArgument) return refusal;
-    return txn::BelowRequiredLevel(required);
-  }
 
  protected:
   const Command& command() const { return command_; }
@@ -187,16 +180,14 @@ class BatchRequest final : public CommandRequest {
  public:
   // Gets and checks without an idempotency key are safe to repeat. They need no session, which a
   // token with the role read could not open.
-  BatchRequest(Operation& batch, std::optional<OnceToken> once, std::optional<txn::HomeRule> rule)
+  BatchRequest(Operation& batch, std::optional<OnceToken> once, txn::HomeRule rule)
       : CommandRequest(batch, once, once || std::ranges::any_of(batch.ops, Writes, &BatchOp::kind)),
         rule_(rule) {}
 
-  // Only the home remembers the response, so all attempts must choose it by the same rule.
   Destination Locate(RoutingTable& table) override {
-    if (!rule_) rule_ = PreferredHomeRule(table.format_level());
     const ShardRanges& ranges = *table.ranges();
     const std::vector<BatchOp>& ops = command().ops;
-    ShardId home = ranges.OwnerOf(txn::HomeHashOf(ops, *rule_));
+    ShardId home = ranges.OwnerOf(txn::HomeHashOf(ops, rule_));
     if (DECREE_BUG(HOME_IS_THE_HIGHEST_ID)) {
       for (const BatchOp& op : ops) home = std::max(home, ranges.OwnerOf(txn::HashSpanOf(op).last));
     }
@@ -209,7 +200,7 @@ class BatchRequest final : public CommandRequest {
   }
 
  private:
-  std::optional<txn::HomeRule> rule_;
+  const txn::HomeRule rule_;
 };
 
 class PollRequest final : public ShardRequest {
@@ -297,10 +288,7 @@ ShardRequestPtr MakeWriteRequest(Operation&& write, std::optional<OnceToken> onc
 }
 
 ShardRequestPtr MakeBatchRequest(Operation&& batch, std::optional<OnceToken> once,
-                                 std::optional<txn::HomeRule> rule) {
-  DECREE_CHECK(!once || rule);  // the claim of an idempotency key fixes the rule
-  // A repeat may come through a Router that has not learned the format level yet.
-  if (batch.session.client != 0) rule = txn::HomeRule::kCounter;
+                                 txn::HomeRule rule) {
   return std::make_unique<BatchRequest>(batch, once, rule);
 }
 
@@ -319,10 +307,6 @@ ShardRequestPtr MakePollRequest(ShardAtDepth shard, WatchRequest poll, Duration 
 ShardRequestPtr MakeOpenSessionRequest(Destination destination, std::uint64_t client,
                                        Duration timeout) {
   return std::make_unique<OpenSessionRequest>(destination, client, timeout);
-}
-
-txn::HomeRule PreferredHomeRule(FormatLevel level) {
-  return level >= kFormatLevel3 ? txn::HomeRule::kCounter : txn::HomeRule::kHighestShard;
 }
 
 }  // namespace decree

@@ -52,8 +52,6 @@ class ShardRequest {
   virtual bool Decode(const std::string& body, OperationResult& result) const = 0;
   // How long the shard may hold that attempt on purpose.
   virtual milliseconds HoldTime(const RpcRequest& /*attempt*/) const { return {}; }
-  // The error to report for a refusal that no other attempt would change.
-  virtual Error Explain(const Error& refusal) const { return refusal; }
   // Whether it only reads rows of its shard, so that a follower may be able to answer it.
   virtual bool OnlyReadsRows() const { return false; }
 
@@ -71,15 +69,13 @@ ShardRequestPtr MakeScanRequest(Operation&& scan);
 ShardRequestPtr MakeShardCallRequest(Operation&& call);
 // A put, delete, claim, mark or skip.
 ShardRequestPtr MakeWriteRequest(Operation&& write, std::optional<OnceToken> once);
-// Without a rule, the batch takes the best one that the cluster supports.
+// Only the claim of an idempotency key may ask for another rule (kv/routing/keyed_batch.h).
 ShardRequestPtr MakeBatchRequest(Operation&& batch, std::optional<OnceToken> once,
-                                 std::optional<txn::HomeRule> rule);
+                                 txn::HomeRule rule = txn::HomeRule::kCounter);
 ShardRequestPtr MakeScanShardsRequest(const ScanShardsRequest& scan, Duration timeout,
                                       RetryPolicy retry);
 ShardRequestPtr MakePollRequest(ShardAtDepth shard, WatchRequest poll, Duration timeout);
 ShardRequestPtr MakeOpenSessionRequest(Destination destination, std::uint64_t client,
                                        Duration timeout);
-
-txn::HomeRule PreferredHomeRule(FormatLevel level);
 
 }  // namespace decree

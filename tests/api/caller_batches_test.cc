@@ -22,13 +22,6 @@ TEST_F(CallerBatchesTest, KeysOfSeveralShardsGoToTheHighestAsOneCommand) {
   EXPECT_EQ(sent[0].command().session.sequence, 1u);
 }
 
-TEST_F(CallerBatchesTest, ANodeThatCannotDecodeItNamesTheUpgrade) {
-  courier_.on_call = [](const SeenCall&) { return Refuses(Errc::kInvalidArgument); };
-  const OperationResult refused = Do(BatchOn(BatchOpKind::kPut, "t", "u"));
-  EXPECT_EQ(refused.code, Errc::kImpossible);
-  EXPECT_NE(refused.detail.find("decree upgrade finalize"), std::string::npos) << refused.detail;
-}
-
 TEST_F(CallerBatchesTest, OneThatOnlyReadsHasNoSessionAndNoUnknownOutcome) {
   EXPECT_EQ(Do(BatchOn(BatchOpKind::kGet, "t", "u")).code, Errc::kOk);
   ASSERT_EQ(courier_.calls.size(), 1u);
@@ -39,22 +32,12 @@ TEST_F(CallerBatchesTest, OneThatOnlyReadsHasNoSessionAndNoUnknownOutcome) {
   EXPECT_EQ(Do(BatchOn(BatchOpKind::kGet, "t", "u")).code, Errc::kUnavailable);
 }
 
-TEST_F(CallerBatchesTest, FromWireTheShardOfACounterIsTheHome) {
+TEST_F(CallerBatchesTest, TheShardOfACounterIsTheHome) {
   const auto [low, high] =
       ShardOf("t", 16) < ShardOf("u", 16) ? std::pair("t", "u") : std::pair("u", "t");
   const Operation batch{.kind = OperationKind::kBatch,
                         .ops = {{BatchOpKind::kPut, high}, {BatchOpKind::kAdd, low, "1"}}};
-  EXPECT_EQ(Do(batch).shard, ShardOf(high, 16));
-  courier_.on_map = [this](const SeenCall&) {
-    return RpcResponse{.body = Encode(*map_), .info = {{.format_level = kFormatLevel3}}};
-  };
-  courier_.on_call = [](const SeenCall&) { return Refuses(Errc::kBusy); };
-  const auto retried = Start(batch);
-  caller_->RefreshMap(1s, [](Errc) {});
-  executor_.RunFor(100ms);
-  courier_.on_call = Serves;
   EXPECT_EQ(Do(batch).shard, ShardOf(low, 16));
-  EXPECT_EQ(retried->value().shard, ShardOf(high, 16)) << "a request keeps its home";
 }
 
 }  // namespace

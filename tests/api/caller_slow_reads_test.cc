@@ -10,14 +10,6 @@ class CallerSlowReadsTest : public CallerTest {
  protected:
   static constexpr int kListedKeys = 400;
 
-  void UseLevel6Map(std::shared_ptr<ShardMap> map) {
-    map_ = std::move(map);
-    courier_.on_map = [this](const SeenCall&) {
-      RpcResponse response{.body = Encode(*map_)};
-      response.info->format_level = kFormatLevel6;
-      return response;
-    };
-  }
   static Operation GetFromSnapshotAt(NodeId holder) {
     ReadSnapshotId id{7, "", ShardRanges(1), {}};
     id.SetHolder(ShardId{0}, holder);
@@ -113,7 +105,6 @@ TEST_F(CallerSlowReadsTest, AReadThatWasLostIsRepeatedInTheEnd) {
 }
 
 TEST_F(CallerSlowReadsTest, ASlowHolderDoesNotEndASnapshot) {
-  UseLevel6Map(map_);
   courier_.on_call = nullptr;
   EXPECT_EQ(Do(GetFromSnapshotAt(NodeId{2})).code, Errc::kUnavailable);
   EXPECT_EQ(courier_.calls.size(), 1u);
@@ -122,7 +113,6 @@ TEST_F(CallerSlowReadsTest, ASlowHolderDoesNotEndASnapshot) {
 }
 
 TEST_F(CallerSlowReadsTest, ARemovedHolderEndsASnapshotAtOnceButANewOneDoesNot) {
-  UseLevel6Map(map_);
   ASSERT_EQ(Do(GetFromSnapshotAt(NodeId{2})).code, Errc::kOk);
   map_ = MapOf({1, 2, 3, 4}, 2);
   EXPECT_EQ(Do(GetFromSnapshotAt(NodeId{4})).code, Errc::kOk);

@@ -50,7 +50,7 @@ class InitialValuesTest : public testing::Test {
   static KeyEvent PutOf(const std::string& key, std::uint64_t version) {
     return {KeyEventKind::kPut, key, std::to_string(version), version};
   }
-  // As at format level 5. An event's time is its version.
+  // An event's time is its version.
   void AnswerWithTimes(std::uint64_t after, WallMs closed_ms, std::vector<KeyEvent> events = {}) {
     WatchResult result{.events = std::move(events), .after = after, .time_ms = closed_ms};
     result.times->latest_ms = after;

@@ -14,7 +14,6 @@ class SnapshotRenewerTest : public CallerTest {
  protected:
   SnapshotRenewerTest() {
     caller_->OfferMap(map_);
-    caller_->OfferFormatLevel(kFormatLevel6);
     courier_.on_call = [this](const SeenCall& call) {
       if (call.request.method != Method::kTakeReadSnapshot) return Refuses(read_code_);
       const TakeReadSnapshot take = Decode<TakeReadSnapshot>(call.request.body).value();

@@ -170,23 +170,6 @@ def test_the_command_line_prints_the_initial_value_of_a_key(cluster):
     expect(lines == [b"put\t61\t1\n", b"synced\n"], f"{lines}")
 
 
-def test_a_running_watch_reports_expiries_after_a_finalize(cluster):
-    node = cluster.first(1, "--format-level", "2")
-    command = [cluster.program("decree"), "--endpoints", f"127.0.0.1:{node.rpc}", "-o", "json",
-               "watch", "--key", "a", "--initial"]
-    with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE) as process:
-        def has_expiry():
-            node.call("PUT", kv("a") + "?ttl=1h", b"1")
-            return "expires_at" in json.loads(process.stdout.readline())
-        try:
-            expect(b"synced" in process.stdout.readline(), "it begins")
-            expect(not has_expiry(), "level 2 writes the rows of its release")
-            cluster.cli("upgrade", "finalize")
-            wait_until("events have their expiry", has_expiry, 60)
-        finally:
-            process.kill()
-
-
 def test_a_key_outside_the_prefix_of_a_token_is_refused(cluster):
     tokens = cluster.path("tokens")
     made = subprocess.run([cluster.program("decree"), "-o", "json", "token", "new", "app", "--role",

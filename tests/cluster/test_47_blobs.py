@@ -1,4 +1,4 @@
-"""Large values in blob files: the format level, restarts, new replicas and backups."""
+"""Large values in blob files: restarts, new replicas and backups."""
 import glob
 import os
 import struct
@@ -30,17 +30,13 @@ def _blob_files(node):
     return glob.glob(f"{node.folder}/rows/0-*/*.blob")
 
 
-def test_blob_files_start_at_level_2_and_reach_replicas_and_backups(cluster):
-    node = cluster.first(1, "--format-level", "1")
+def test_blob_files_reach_replicas_and_backups(cluster):
+    node = cluster.first(1)
     values = _put_values(node, "old")
-    _run(cluster, "backup", cluster.path("level1"))  # flushes
-    expect(not _blob_files(node), "level 1 has no blob files")
-
-    _run(cluster, "upgrade", "finalize")
     node.terminate()
     node.start()
     values |= _put_values(node, "new")
-    backup = cluster.path("level2")
+    backup = cluster.path("backup")
     _run(cluster, "backup", backup)
     expect(glob.glob(f"{backup}/shard-0/*.blob"), "the backup has a blob file")
 

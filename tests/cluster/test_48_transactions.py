@@ -266,20 +266,3 @@ def test_tokens_limit_every_operation(cluster):
     answer = node.call("DELETE", "/v1/kv?prefix=a", headers=tokens["app"])
     expect(answer.json() == {"deleted": 12}, f"{answer}")
     expect(as_user("reader", "scan") == "apple\t1\nother\t1\n", "a foreign key changed")
-
-
-def test_format_level_1_refuses_transactions_until_the_upgrade_is_finalized(cluster):
-    node = cluster.first(8, "--format-level", "1")
-    results(node, puts("1", ["{t}a", "{t}b"]))
-    batches = (puts("1"), [op("get", "{t}a")], [op("add", "{t}a", delta=1)],
-               [op("touch", "{t}a", ttl="1h")])
-    for ops in batches:
-        answer = batch(node, ops)
-        expect(answer.status == 422 and "decree upgrade finalize" in answer.json()["detail"] and
-               "op" not in answer.json(), f"{ops}: {answer}")
-    expect("decree upgrade finalize" in cli(cluster, "add", "n", "1", status=1), "no hint")
-    expect(scan(node, "count=true") == {"count": 2}, "a refused batch wrote keys")
-    expect(cli(cluster, "del", "--prefix", "{t}b") == "1\n", "a prefix delete needs no new format")
-    cli(cluster, "upgrade", "finalize")
-    for ops in batches:
-        results(node, ops)

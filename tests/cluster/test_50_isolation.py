@@ -39,8 +39,8 @@ def test_batches_of_large_gets_stay_within_the_memory_budget(cluster):
     expect(peak_mib <= 320, f"the peak was {peak_mib} MiB")
 
 
-def test_a_counter_is_the_home_and_a_repeat_after_the_upgrade_adds_once(cluster):
-    node = cluster.first(8, "--format-level", "2")
+def test_a_counter_is_the_home_and_a_repeat_adds_once(cluster):
+    node = cluster.first(8)
     by_shard = {int(node.call("GET", kv(f"k{i}")).headers["Decree-Shard"]): f"k{i}"
                 for i in range(64)}
     ops = [op("add", by_shard[0], delta=1), op("put", by_shard[7], value="record")]
@@ -49,16 +49,10 @@ def test_a_counter_is_the_home_and_a_repeat_after_the_upgrade_adds_once(cluster)
         answer = batch(node, ops, {"Idempotency-Key": name})
         expect(answer.status == 200, f"{answer}")
         return answer.headers["Decree-Shard"], answer.json()["results"][0]["value"]
-    expect(home_and_sum("before") == ("7", "1"), "below level 3, the highest shard is the home")
-    done = cluster.cli("--timeout", "20s", "upgrade", "finalize")
-    expect(done.returncode == 0, f"{done}")
-    wait_until("the counter is the home", lambda: batch(
-        node, [op("add", by_shard[0], delta=0), ops[1]]).headers["Decree-Shard"] == "0", 20)
-    expect(home_and_sum("before") == ("7", "1"), "a repeat gets the first answer")
     for _ in range(2):
-        expect(home_and_sum("after") == ("0", "2"), "a new batch adds once")
+        expect(home_and_sum("once") == ("0", "1"), "a batch adds once")
     ops[1]["value"] = "another"
-    expect(batch(node, ops, {"Idempotency-Key": "after"}).status == 422, "the key is taken")
+    expect(batch(node, ops, {"Idempotency-Key": "once"}).status == 422, "the key is taken")
 
 
 def test_a_watch_on_a_node_that_reaches_no_shard_ends(cluster):

@@ -79,19 +79,13 @@ def test_split_to_takes_the_largest_first_and_frees_the_space(cluster):
 
 
 def test_a_split_that_cannot_start_says_why(cluster):
-    node = cluster.first(2, "--format-level", "2")
+    node = cluster.first(2)
 
     def refusal(shard, body=None):
         answer = node.call("POST", f"/v1/admin/shards/{shard}:split?timeout=20s", body, timeout=30)
         return answer.status, answer.json()["detail"]
 
     cluster.wait_healthy()
-    status, why = refusal(0)
-    expect(status == 422 and "upgrade finalize" in why, f"at level 2: {status} {why}")
-    done = run(cluster, "shard", "split", "--to", "4", status=1)
-    expect(b"upgrade finalize" in done.stderr, f"--to at level 2: {done}")
-    run(cluster, "upgrade", "finalize")
-    expect(node.get_json("/v1/admin/settings")["split"] == "off", "finalizing turned splitting on")
     expect(refusal(2)[0] == 404, "a shard that does not exist")
     expect(refusal("placement")[0] == 422, "the placement group")
     expect(refusal(0, b'{"force":"yes"}')[0] == 400, "a force that is no boolean")
@@ -103,10 +97,10 @@ def test_a_split_that_cannot_start_says_why(cluster):
 
 
 def test_a_backup_holds_each_key_once_and_restores_into_a_split_store(cluster):
-    source = cluster.first(2, "--format-level", "3")
+    source = cluster.first(2)
     fill(cluster)
     split(cluster, 1)
-    with Load(cluster):  # which slows the sweep, so that the files hold keys of the other half
+    with Load(cluster):  # so that the files are likely to hold keys of the other half
         run(cluster, "shard", "split", "0")
         made = json.loads(run(cluster, "-o", "json", "backup", cluster.path("backup")).stdout)
     expect(made["shards"] in (3, 4), str(made))
@@ -253,12 +247,9 @@ def test_a_replica_from_before_the_split_rebuilds_both_halves(cluster):
     cluster.expect_equal_replicas()
 
 
-def test_auto_can_come_from_a_configuration_file_and_needs_level_3(cluster):
+def test_auto_can_come_from_a_configuration_file(cluster):
     with open(cluster.path("decreed.toml"), "w", encoding="utf-8") as file:
         file.write('shards = "auto"\n')
-    early = cluster.new_node("--config", cluster.path("decreed.toml"), "--format-level", "2")
-    done = subprocess.run(early.command(), capture_output=True, timeout=60, check=False)
-    expect(done.returncode == 2 and b"format level 3" in done.stderr, f"at level 2: {done}")
     node = cluster.new_node("--config", cluster.path("decreed.toml")).start()
     facts = node.get_json("/v1/admin/cluster")
     expect((facts["shards"], facts["split"]) == (1, "on"), str(facts))

@@ -90,14 +90,10 @@ def test_a_range_token_grants_no_access(cluster):
         expect((done.returncode == 0) == native, str(done))
 
 
-def test_ranges_and_keeping_a_ttl_wait_for_format_level_4(cluster):
-    node = cluster.first(4, "--format-level", "3")
+def test_a_put_can_keep_the_ttl(cluster):
+    node = cluster.first(4)
     expiry = results(node, [op("put", "k", value="1", ttl="1h")])[0]["expires_at"]
     keep = [op("put", key, value="2", ttl="keep") for key in "klmnop"]
-    for ops in (keep, [check_of(node, "prefix=")]):
-        expect("format level 4" in expect_status(node, ops, 422)["detail"], "no reason is given")
-    run(cluster, "put", "k", "2", "--ttl", "keep", status=1)
-    run(cluster, "upgrade", "finalize")
     results(node, keep)
     run(cluster, "put", "k", "3", "--ttl", "keep")
     node.call("PUT", "/v1/kv/k?ttl=keep&timeout=30s", b"4", timeout=40)

@@ -152,16 +152,6 @@ def test_a_session_belongs_to_its_token(cluster):
         expect((again.status, again.body) == (200, first.body), f"{again}, at first {first}")
 
 
-def test_sessions_begin_when_the_upgrade_is_finalized(cluster):
-    node = cluster.first(1, "--format-level", "4")
-    refused = node.call("POST", "/v1/sessions")
-    expect(refused.status == 422 and b"upgrade finalize" in refused.body, f"{refused}")
-    wait_until("it is finalized",
-               lambda: node.call("POST", "/v1/admin/upgrade:finalize").status == 200, 60)
-    wait_until("the node knows", lambda: node.call("POST", "/v1/sessions").status == 200, 60)
-    expect(send(node, adds(["n"]), new_session(node), 1).status == 200, "a write")
-
-
 def test_a_request_for_another_cluster_does_not_run(cluster):
     origin = "http://localhost:5173"
     node = cluster.first(1, "--cors-origins", origin)

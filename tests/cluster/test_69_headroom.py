@@ -69,11 +69,9 @@ def test_a_drain_says_what_it_waits_for(cluster):
                                   "node", "drain", "1", "--wait"), "drain is disabled")
 
 
-def test_a_mark_can_be_reset_from_level_6(cluster):
-    node = cluster.first(1, "--format-level", "5")
+def test_a_mark_can_be_reset(cluster):
+    node = cluster.first(1)
     node.set(disk_high_percent=50)
-    for status, mark in ((2, 50), (0, 90)):
-        done = cluster.cli("--timeout", "20s", "rebalance", "set", "disk_high_percent", "0")
-        found = done.returncode, node.get_json("/v1/admin/settings")["disk_high_percent"]
-        expect(found == (status, mark), f"{found}: {done}")
-        cluster.cli("--timeout", "20s", "upgrade", "finalize").check_returncode()
+    cluster.cli("--timeout", "20s", "rebalance", "set", "disk_high_percent", "0").check_returncode()
+    settings = node.get_json("/v1/admin/settings")
+    expect(settings["disk_high_percent"] == 90, f"{settings}")

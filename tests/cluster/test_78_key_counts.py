@@ -39,8 +39,8 @@ def _has_flushed(cluster):
 
 
 def _damaged(cluster, lost_by_node, *flags):
-    """One shard at the format level of release 0.6.0. Returns the keys that the last node lost."""
-    nodes = cluster.of(len(lost_by_node), 1, "--format-level", "6", *flags)
+    """One shard. Returns the keys that the last node lost."""
+    nodes = cluster.of(len(lost_by_node), 1, *flags)
     fill(cluster)
     wait_until("the rows are in tables", lambda: _has_flushed(cluster), 60,
                retry_on=(FileNotFoundError,))

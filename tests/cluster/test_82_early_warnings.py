@@ -95,8 +95,8 @@ def test_nodes_with_all_shards_that_hold_the_majority(cluster):
 
 
 def test_the_versions_of_nodes_and_the_last_step_of_an_upgrade(cluster):
-    first = cluster.first(1, "--format-level", "5")
-    second = cluster.join()
+    first = cluster.first(1, "--format-level", "7", "--auto-finalize", "off")
+    second = cluster.join("--auto-finalize", "off")
     version = first.get_json("/version")["version"]
 
     def output(*arguments):
@@ -110,8 +110,6 @@ def test_the_versions_of_nodes_and_the_last_step_of_an_upgrade(cluster):
     table = [line.split() for line in output("-o", "table", "node", "list").splitlines()]
     expect([row[3] for row in table] == ["VERSION", version, version], f"{table}")
     expect(output("node", "list").split("\t")[3].endswith(f":{first.rpc}"), "plain output stays")
-    expect(json.loads(output("-o", "json", "snapshot", "list")) ==
-           {"snapshots": [], "unanswered": []}, "there are no snapshots at level 5")
     wait_until("the advice", lambda: "decree upgrade finalize" in output("status"), 30)
     output("upgrade", "finalize")
     expect("finalize" not in output("status"), "the advice stays")

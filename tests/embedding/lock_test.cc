@@ -113,7 +113,6 @@ class LossyBackend final : public ClientBackend {
   const std::shared_ptr<ClientBackend> inner_;
 };
 
-// Format level 1, to show that the lock needs nothing newer.
 class LockTest : public ::testing::Test {
  protected:
   LockOptions Renewing(std::chrono::milliseconds ttl = kLongTime) {
@@ -142,12 +141,9 @@ class LockTest : public ::testing::Test {
   }
 
   const store::TempDir dir_;
-  const std::unique_ptr<Node> node_ = Node::Open({.dirs = {dir_.path()},
-                                                  .listen = "127.0.0.1:0",
-                                                  .shards = 2,
-                                                  .workers = 1,
-                                                  .format_level = 1})
-                                          .value();
+  const std::unique_ptr<Node> node_ =
+      Node::Open({.dirs = {dir_.path()}, .listen = "127.0.0.1:0", .shards = 2, .workers = 1})
+          .value();
   const ClientOptions remote_{.endpoints = {"127.0.0.1:" + std::to_string(node_->rpc_port())},
                               .timeout = 60s};
   const Client db_ = Client::Connect(remote_).value();

@@ -76,8 +76,7 @@ TEST_F(ConfigFileTest, RefusesWrongSettingsOfBackups) {
            {"backup-keep-all = '23h'", "backup-keep-all must be from 1d"},
            {"backup-keep = '-1d'", "is not a duration"},
            {"backup-keep = '99999999999999999999999d'", "to 36500d"},
-           {"restore-if-new = true", "restore-if-new requires backup-to"},
-           {"backup-to = 'file:///b'\nformat-level = 5", "needs format level 6"}}) {
+           {"restore-if-new = true", "restore-if-new requires backup-to"}}) {
     const ConfigOutcome outcome = LoadFile("data = 'd'\n" + line);
     EXPECT_EQ(outcome.exit_code, 2) << line;
     EXPECT_THAT(outcome.text, testing::HasSubstr(reason));

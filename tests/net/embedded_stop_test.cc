@@ -35,7 +35,8 @@ TEST(EmbeddedStopTest, EndsAWaitForSpaceAndLeavesTheDirectoryUsable) {
   options.dirs = {dir.path()};
   options.shards = 1;
   options.workers = 1;
-  options.format_level = kFirstFormatLevel;  // at which nothing writes metadata in the background
+  options.format_level = kOldestLevel;
+  options.auto_finalize = false;
   options.on_fatal = [&](const std::string&) { fatal = true; };
   auto server = net::Server::Open(options).value();
 

@@ -67,10 +67,7 @@ TEST_F(HttpSessionTest, BadInputRunsNothing) {
   EXPECT_EQ(door.operations, 0U);
 }
 
-TEST_F(HttpSessionTest, NeedsFormatLevel5) {
-  door.level = kFormatLevel4;
-  EXPECT_EQ(Ask("POST", "/v1/sessions").status, 422);
-  EXPECT_EQ(PutIn(id_).status, 503);
+TEST_F(HttpSessionTest, ANodeThatIsNotReadyIssuesNone) {
   door.is_ready = false;
   EXPECT_EQ(Ask("POST", "/v1/sessions").status, 503);
   EXPECT_EQ(door.operations, 0U);
@@ -109,8 +106,7 @@ TEST_F(HttpSessionTest, AnExpectedClusterIsCheckedOnceTheNodeHasOne) {
   EXPECT_EQ(door.operations, 1U);
 }
 
-TEST_F(HttpSessionTest, AnIdOfLevel6WorksAtANodeThatHasNotLearnedTheLevel) {
-  door.level = kFormatLevel5;
+TEST_F(HttpSessionTest, TheOwnerOfASessionMayBeAPrefix) {
   EXPECT_EQ(PutIn("00000000000003840123456789abcdef012345672bf35442").status, 201);
   EXPECT_EQ(store.last.session.client, 0x8e14beae558daec9U);
 }

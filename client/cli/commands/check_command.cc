@@ -81,8 +81,8 @@ class CheckProblems {
     }
     if (uncounted_.empty()) return;
     context.Note(CheckedShardNames(uncounted_) +
-                 ": not every replica counted its keys. That needs release 0.7.0 on each node, "
-                 "readable files, and the end of the sweep after a split.");
+                 ": not every replica counted its keys. That needs readable files, and the "
+                 "end of the sweep after a split.");
   }
   std::size_t uncounted() const { return uncounted_.size(); }
 

@@ -11,6 +11,10 @@
 namespace decree::cli {
 namespace {
 
+constexpr char kUpgradeDue[] =
+    " (all nodes are upgraded; it rises within ten minutes unless --auto-finalize is off, or at "
+    "once with `decree upgrade finalize`)";
+
 std::optional<json::value> Ask(Context& context, const char* target, int* exit) {
   const auto reply = context.db().Admin("GET", target, {}, context.timeout());
   if ((reply ? ExitOfStatus(reply->status) : ExitOf(reply.error().code())) != kExitUnreachable) {
@@ -42,10 +46,6 @@ std::vector<std::string> ReplicationWarnings(const json::value& cluster) {
   if (shards > 0) {
     warnings.push_back(FormatCount(shards) + " of " + FormatCount(Number(cluster, "shards")) +
                        " shards have fewer live replicas than configured; see `decree node list`");
-  }
-  if (std::min(nodes, configured) >= 5 && Number(cluster, "placement_replicas") < 5) {
-    warnings.emplace_back(
-        "the placement group tolerates only one failure until the cluster is at format level 5");
   }
   return warnings;
 }
@@ -110,11 +110,8 @@ int ShowStatus(Context& context) {
     add("replica imbalance", FormatCount(100 * Number(*cluster, "spread")) +
                                  " % (max - min per disk, relative to the mean)");
   }
-  if (Number(*cluster, "format_level") > 0) {
-    const bool due = Field(*cluster, "upgrade_due") == "true";
-    const char* const note = due ? " (all nodes are upgraded; run `decree upgrade finalize`)" : "";
-    add("format level", Field(*cluster, "format_level") + note);
-  }
+  add("format level",
+      Field(*cluster, "format_level") + (At(*cluster, "upgrade_due") == true ? kUpgradeDue : ""));
   if (plain) add("cluster", Field(*cluster, "cluster_id"));  // a table has it as its heading
   if (Number(*cluster, "shards_compacting") > 0) {
     add("compacting", Field(*cluster, "shards_compacting") + " of the shards, after a split");
@@ -252,7 +249,7 @@ int DrainNode(Context& context, const NodeArgs& args) {
   const auto seconds = std::chrono::ceil<std::chrono::seconds>(*time).count();
   const char* const state = context.format() == Format::kPlain ? "" : " is in maintenance and";
   json::object body{{"for_s", seconds}};
-  if (args.safe) body["safe"] = true;  // releases before 0.5.0 refuse the field
+  if (args.safe) body["safe"] = true;
   const std::string done = "node " + number + state + " gives up its leaderships for " + args.time;
   return ChangeBeforeStop(context, {*node}, {target, body, done}, args.wait,
                           [&] { return AwaitMaintenance(context, *node); });

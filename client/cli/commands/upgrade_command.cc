@@ -38,7 +38,9 @@ void AddUpgradeCommand(CLI::App& app, Context& context) {
   upgrade->require_subcommand(1);
   upgrade
       ->add_subcommand("finalize",
-                       "Raise the cluster's format level. Afterwards no node can be downgraded.")
+                       "Raise the cluster's format level now. Afterwards no node can be "
+                       "downgraded.\nUnless the nodes run with --auto-finalize off, this happens "
+                       "by itself ten minutes after the last one was upgraded.")
       ->callback([&context] { context.run = FinalizeUpgrade; });
 }
 

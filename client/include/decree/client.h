@@ -314,7 +314,7 @@ class Client {
 
   // The store as of one instant, for any number of reads (decree/snapshot.h). On a busy store,
   // writes pause briefly unless the prefix holds a whole {tag}. kBusy: a node's limit on snapshots
-  // is reached. kImpossible: the cluster is below format level 6.
+  // is reached.
   Result<Snapshot> TakeSnapshot(SnapshotOptions options = {}) const;
 
   // What is written from now on, or since an earlier watch (decree/watch.h): whatever is put or

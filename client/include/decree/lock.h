@@ -9,7 +9,7 @@
 // lower than the highest it has seen.
 //
 // Only Lock may write the key, and keys that begin with "<key>#waiters-", which exist while
-// somebody waits. The lock is not reentrant. It works at every format level. Its calls block, so do
+// somebody waits. The lock is not reentrant. Its calls block, so do
 // not make them in a completion handler that runs on a thread of Decree.
 #pragma once
 

@@ -62,7 +62,7 @@ class Transaction {
   // changed or removed in the part of the range that the page covers. A page of `limit` rows covers
   // nothing after its last row, and is never `complete`. The `read` options are not used.
   // kTooLarge: the scans and counts of this run have found more than kMaxRangeKeys keys. An error
-  // fails the transaction. The commit needs format level 4.
+  // fails the transaction.
   Result<ScanPage> Scan(ScanOptions options = {});
   // The number of rows in the whole range, validated like a scan. `limit` is not used.
   Result<std::uint64_t> Count(ScanOptions options = {});

@@ -151,6 +151,7 @@ class Node {
   Status Undrain(std::uint32_t node);
   // Raises the cluster's format level to the newest, after which no node can be downgraded.
   // Succeeds also if it is there already. kConflict: a node still runs an older release.
+  // By default the cluster does this by itself, so the call only ends the wait.
   Status FinalizeUpgrade();
   // The health of the cluster, its nodes and its shards.
   Result<ClusterStatus> GetStatus();

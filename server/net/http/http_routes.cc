@@ -120,13 +120,6 @@ std::optional<HttpResponse> WrongCluster(const HttpRequest& request, ClusterId o
                          "; check the client's endpoints"});
 }
 
-// Nodes of earlier releases would close their links if they were asked for a view.
-std::optional<HttpResponse> WrongSnapshot(const Operation& operation, const NodeDoor& node) {
-  if (!operation.snapshot || node.format_level() >= kFormatLevel6) return std::nullopt;
-  return ErrorResponse(node.ready() ? Errc::kSnapshotExpired : Errc::kUnavailable,
-                       "this node has not reached format level 6, which snapshots need");
-}
-
 bool IsKvVerb(const HttpRequest& request) {
   return request.safe() || request.verb == Verb::kPut || request.verb == Verb::kDelete;
 }
@@ -256,7 +249,6 @@ std::uint64_t HttpRoutes::Key(std::size_t worker, HttpRequest& request, const Ta
   if (!operation.key.starts_with(request.only_prefix)) {
     return refuse(OutsideThePrefix(request.only_prefix));
   }
-  if (auto wrong = WrongSnapshot(operation, door_)) return refuse(std::move(*wrong));
   const HttpSessions sessions = SessionsOf(worker, request);
   if (auto wrong = sessions.Attach(target, &operation)) return refuse(std::move(*wrong));
   // The session would remember the 412 of the first version that is tried.
@@ -300,7 +292,6 @@ std::uint64_t HttpRoutes::Scan(std::size_t worker, const HttpRequest& request, c
   done = Compressing(runtime_.executor(worker), request.accept_encoding, std::move(done));
   Operation operation = ToOperation(*query);
   operation.snapshot = query->snapshot;
-  if (auto wrong = WrongSnapshot(operation, door_)) return Refuse(done, std::move(*wrong));
   return door_.Operate(
       worker, std::move(operation),
       [query = std::move(*query), done = std::move(done)](OperationResult&& result) {

@@ -15,7 +15,7 @@ struct RepeatedWrite {
   std::uint64_t sequence = 0;
 };
 
-// Such a key is too long to be an ordinary one, so no older node or client runs the write again.
+// Such a key is too long to be an ordinary one, so no native client runs the write again.
 bool IsRepeatKey(std::string_view key);
 
 // Reads the write's idempotency key. kImpossible: it belongs to a write of other keys or values.

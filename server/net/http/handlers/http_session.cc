@@ -81,11 +81,6 @@ HttpResponse HttpSessions::Create(const HttpRequest& request, const Target& targ
   if (!node_.ready()) {
     return ErrorResponse(Errc::kUnavailable, "this node is starting or stopping; use another node");
   }
-  if (node_.format_level() < kFormatLevel5) {
-    return ErrorResponse(
-        Errc::kImpossible,
-        "sessions need format level 5: upgrade all nodes, then run 'decree upgrade finalize'");
-  }
   return {.content_type = "application/json",
           .body = "{" + NewIdMember(executor_.WallNow()) + "}\n"};
 }
@@ -100,9 +95,8 @@ std::optional<HttpResponse> HttpSessions::Attach(const Target& target, Operation
   if (!write->idempotency_key.empty()) {
     return BadRequest("a write takes either a session or an Idempotency-Key, not both");
   }
-  // The node that issued the ID knew the level, so this one is about to learn it.
-  if (!node_.cluster() || node_.format_level() < kFormatLevel5) {
-    return ErrorResponse(Errc::kUnavailable, "this node has not reached format level 5 yet");
+  if (!node_.cluster()) {
+    return ErrorResponse(Errc::kUnavailable, "this node has not joined its cluster yet");
   }
   const std::optional<std::uint64_t> client = ClientOf(given->id);
   if (!client) {
@@ -130,7 +124,7 @@ std::string HttpSessions::HashOf(std::string_view unchecked_id, bool by_prefix) 
   return ToHex(HashToken(ClusterName(node_.cluster()).append(owner).append(unchecked_id)));
 }
 
-// Both kinds of ID are in use while an upgrade is finalized.
+// Shards may still store sessions whose owner is a token, and their writes can be repeated.
 std::optional<std::uint64_t> HttpSessions::ClientOf(std::string_view id) const {
   for (const bool by_prefix : {true, false}) {
     const std::string hash = HashOf(id.substr(0, kUncheckedDigits), by_prefix);
@@ -144,7 +138,7 @@ std::optional<std::uint64_t> HttpSessions::ClientOf(std::string_view id) const {
 std::string HttpSessions::NewIdMember(WallMs issued_ms) const {
   const std::string random = ToHex64(executor_.RandomWord()) + ToHex64(executor_.RandomWord());
   const std::string id = ToHex64(issued_ms) + ToHex(HashToken(random)).substr(0, kNonceDigits);
-  const std::string hash = HashOf(id, /*by_prefix=*/node_.format_level() >= kFormatLevel6);
+  const std::string hash = HashOf(id, /*by_prefix=*/true);
   return R"("session":")" + id + hash.substr(hash.size() - kChecksumDigits) + '"';
 }
 

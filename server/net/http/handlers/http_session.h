@@ -1,11 +1,10 @@
 // Sessions over HTTP: POST /v1/sessions, and the parameters session, sequence and oldest of a
-// write. They are query parameters because earlier releases refuse those, but ignore unknown
-// headers.
+// write.
 //
 // Nodes store nothing about an ID. Shards know its session (kv/api/implicit_session.h) by a hash of
 // the ID, the cluster and an owner, so no request can name the session of another owner or of a
-// native client. From format level 6 the owner is the token's key prefix, as for idempotency keys,
-// so a session survives a change of tokens. Below that level it is the token itself.
+// native client. The owner is the token's key prefix, as for idempotency keys, so a session
+// survives a change of tokens.
 #pragma once
 
 #include <optional>
