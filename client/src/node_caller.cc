@@ -2,6 +2,8 @@
 
 #include <thread>
 
+#include "kv/routing/map_fetcher.h"
+
 namespace decree::client {
 namespace {
 
@@ -15,12 +17,14 @@ Result<NodeCaller::Map> NodeCaller::FetchMap(std::chrono::milliseconds timeout) 
   while (true) {
     const RpcResponse response = Call(NodeId{}, RpcRequest{Method::kGetMap, {}, kMapMs, {}});
     auto map = DecodeResponse<Method::kGetMap>(response);
-    if (response.code == Errc::kOk && map && !map->shards.empty()) {
+    const Status usable = CheckClusterLevel(response);
+    if (usable && response.code == Errc::kOk && map && !map->shards.empty()) {
       Map fetched = std::make_shared<const ShardMap>(std::move(*map));
       OnMap(fetched);
       return fetched;
     }
     if (std::chrono::steady_clock::now() + kPause >= deadline) {
+      if (!usable) return usable.error();
       const bool wrong = response.code == Errc::kWrongCluster;
       return Error(wrong ? Errc::kWrongCluster : Errc::kUnavailable,
                    "the shard map could not be fetched: " + response.detail);

@@ -12,6 +12,7 @@
 #include "kv/base/host_process.h"
 #include "kv/base/newest_value.h"
 #include "kv/base/own_thread.h"
+#include "kv/routing/map_fetcher.h"
 #include "kv/routing/send_window.h"
 
 namespace decree::client {
@@ -41,6 +42,9 @@ class MapFailureCourier final : public RemoteCourier {
     if (request.method == Method::kGetMap) {
       reply = [failure = failure_, inner = std::move(reply)](RpcResponse response) {
         *failure = response.code == Errc::kOk ? std::string() : response.detail;
+        if (const Status usable = CheckClusterLevel(response); !usable) {
+          *failure = usable.error().detail();
+        }
         inner(std::move(response));
       };
     }

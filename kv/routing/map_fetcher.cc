@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/base/format_level.h"
 #include "kv/base/mark.h"
 
 namespace decree {
@@ -19,6 +20,16 @@ Duration FullJitter(Executor& executor, const CallerOptions& options, unsigned t
   const std::int64_t limit = std::clamp<std::int64_t>(doubled, 1, options.backoff_max.count());
   return Duration(
       1 + static_cast<std::int64_t>(executor.RandomWord() % static_cast<std::uint64_t>(limit)));
+}
+
+Status CheckClusterLevel(const RpcResponse& response) {
+  const FormatLevel level = response.info->format_level;  // 0: not reported, as in a refusal
+  if (level == 0 || level >= kOldestLevel) return {};
+  return Error(Errc::kImpossible,
+               "the cluster is at format level " + std::to_string(level) +
+                   ", and this client needs level " + std::to_string(kOldestLevel) +
+                   "; run `decree upgrade finalize` with the decree of release 0.7.0, or stop all "
+                   "nodes and start them with this release");
 }
 
 void MapFetcher::Fetch(Instant until, std::function<void(Errc)> done) {
@@ -63,7 +74,12 @@ void MapFetcher::Attempt() {
 
 void MapFetcher::OnAnswer(std::uint64_t attempt, RpcResponse response) {
   if (!arrived_) return;
-  if (response.code == Errc::kOk) {
+  // A node has checked its peers already. A client asks again until its deadline, because a node
+  // may hear of a finalize a moment late.
+  if (const Status usable = CheckClusterLevel(response); !usable && !courier_.self()) {
+    response.code = usable.error().code();
+    response.detail = usable.error().detail();
+  } else if (response.code == Errc::kOk) {
     Result<ShardMap> map = DecodeResponse<Method::kGetMap>(response);
     // A late answer of an earlier attempt is as good as any.
     if (map && !map->shards.empty()) {
@@ -85,7 +101,8 @@ void MapFetcher::OnSilence(std::uint64_t attempt) {
 
 void MapFetcher::Retry(Errc reason, std::string detail) {
   // What cannot get better by asking again is told as it is; the rest means "nobody answers".
-  const bool final = reason == Errc::kWrongCluster || reason == Errc::kUnauthorized;
+  const bool final =
+      reason == Errc::kWrongCluster || reason == Errc::kUnauthorized || reason == Errc::kImpossible;
   last_code_ = final ? reason : Errc::kUnavailable;
   // Callers report last_code_ beside this text, so the text does not repeat it.
   const bool same_code = reason == last_code_ && !detail.empty();

@@ -18,6 +18,9 @@ namespace decree {
 // A delay drawn from (0, first * 2^tries], capped at `max` ("full jitter": Brooker, AWS, 2015).
 Duration FullJitter(Executor& executor, const CallerOptions& options, unsigned tries);
 
+// kImpossible: this response to kGetMap is from a cluster that is too old for this client.
+Status CheckClusterLevel(const RpcResponse& response);
+
 class MapFetcher : public std::enable_shared_from_this<MapFetcher> {
  public:
   using Arrived = std::function<void(std::shared_ptr<const ShardMap>)>;

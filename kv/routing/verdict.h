@@ -72,6 +72,7 @@ inline Error TimeoutError(const Error& refusal) {
     case Errc::kIo:
     case Errc::kNoSpace:
     case Errc::kUnauthorized:
+    case Errc::kImpossible:  // the cluster is too old (CheckClusterLevel)
       return refusal;
     default:
       return {Errc::kUnavailable, CauseOf(refusal)};

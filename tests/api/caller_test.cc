@@ -247,6 +247,22 @@ TEST_F(CallerTest, OlderMapsAndMapsOfOtherClustersAreIgnored) {
   EXPECT_EQ(caller_->map()->version, 5u);
 }
 
+TEST_F(CallerTest, AClusterBelowTheOldestLevelIsRefusedUntilItIsFinalized) {
+  FormatLevel level = kOldestLevel - 1;
+  courier_.on_map = [&](const SeenCall&) {
+    return RpcResponse{.body = Encode(*map_), .info = {{.format_level = level}}};
+  };
+  const OperationResult refused = Do(PutOperation("k"));
+  EXPECT_EQ(refused.code, Errc::kImpossible);
+  EXPECT_NE(refused.detail.find("decree upgrade finalize"), std::string::npos) << refused.detail;
+  EXPECT_TRUE(courier_.calls.empty());
+  const auto waiting = Start(PutOperation("k"));
+  executor_.RunFor(100ms);
+  level = kOldestLevel;
+  executor_.RunFor(1s);
+  EXPECT_EQ(waiting->value().code, Errc::kOk);
+}
+
 TEST_F(CallerTest, StaleReadsAreSpreadOverTheReplicas) {
   std::set<NodeId> asked;
   for (int i = 0; i < 40; ++i) {
