@@ -7,10 +7,10 @@ target_include_directories(decree_client PUBLIC
 add_library(decree::client ALIAS decree_client)
 
 # The same objects once more as a shared library, for programs of others; Decree's own link the
-# static one. What it shows is in exports.map. The interface only grows, so the soname stays the
-# one that release 0.2.0 had.
+# static one. What it shows is in exports.map. The soname stays while programs that were linked to
+# the previous release still run.
 add_library(decree_client_shared SHARED $<TARGET_OBJECTS:decree_base> $<TARGET_OBJECTS:decree_api>
-  $<TARGET_OBJECTS:decree_trust> $<TARGET_OBJECTS:decree_client> abi/watch_0_2.cc)
+  $<TARGET_OBJECTS:decree_trust> $<TARGET_OBJECTS:decree_client>)
 set(exports ${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
 set_target_properties(decree_client_shared PROPERTIES OUTPUT_NAME decree_client
   VERSION ${PROJECT_VERSION} SOVERSION 0.1 LINK_DEPENDS ${exports})

@@ -33,8 +33,7 @@
 
 namespace decree {
 
-// Types with this tag have grown since release 0.2.0. The shared library still has the functions
-// for their former layout, under the names without it.
+// The tag is part of the symbols that programs of the previous release are linked to.
 #define DECREE_ABI_3 [[gnu::abi_tag("v3")]]
 
 // What is watched, and since when.
