@@ -32,16 +32,12 @@ def test_one_store_at_either_port_or_both(cluster):
 def test_two_stores_are_both_named(cluster):
     first, second = cluster.first(1), cluster.first(1)
     names = [node.get_json("/v1/admin/cluster", 60)["cluster_id"] for node in (first, second)]
-    # The proxy drops the header with the cluster, which older nodes do not send.
-    with proxy(lambda request: request.relay(second)) as unnamed, \
-            mock.patch("decree._delivery._FIRST_ATTEMPT_S", 60):
-        for other in (second, unnamed):
-            with bare(first, other) as db:
-                for call in (db.get, db.add, db.watch):
-                    with raises(decree.Refused, code="wrong_cluster") as caught:
-                        call("n")
-                    for word in (*names, first.http, other.http):
-                        expect(str(word) in str(caught[0]), caught[0])
+    with bare(first, second) as db, mock.patch("decree._delivery._FIRST_ATTEMPT_S", 60):
+        for call in (db.get, db.add, db.watch):
+            with raises(decree.Refused, code="wrong_cluster") as caught:
+                call("n")
+            for word in (*names, first.http, second.http):
+                expect(str(word) in str(caught[0]), caught[0])
     with bare(first, second, "http://127.0.0.1") as db, connect(second) as direct:
         equal((db.add("n"), direct.add("n")), (1, 2))
 

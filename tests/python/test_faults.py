@@ -203,8 +203,6 @@ def test_tls_and_tokens(cluster):
             db.put("k", "v")
         with raises(decree.Refused, status=status):
             asyncio.run(put(**options))
-    with connect(node, tls=authority.cert, token=token) as db:
-        equal(db.get("k").value, b"v")
     with decree.Client(f"https://127.0.0.1:{node.http}") as db, raises(decree.Refused, status=None):
         db.get("k")
     with raises(ValueError):

@@ -57,6 +57,6 @@ def test_a_batch_may_repeat_a_key_and_a_delete_tells_whether_it_found_one(cluste
         with raises(decree.ConditionFailed, op=2):
             db.batch(op.delete("k"), op.put("k", "3"), op.check("none", 1))
         equal([db.delete("k"), db.delete("k"), db.delete("k", if_version=0)], [True, False, False])
-    # This proxy drops the header, which an earlier release does not send either.
+    # This proxy drops the header.
     with proxy(lambda request: request.relay(node)) as earlier, connect(earlier) as db:
         equal(db.delete("k"), None)

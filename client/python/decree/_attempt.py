@@ -62,7 +62,7 @@ def attempt(request: Request[T], endpoint: Endpoint, identity: Identity, timeout
     try:
         if len(endpoint.ports) > 1:
             yield from choose_port(endpoint, request.precedes or request.path, connect_s)
-        connection = yield from identity.connect(endpoint, connect_s)
+        connection = yield from endpoint.take(connect_s)
         connection.silence_s, sent, headers = response_s, True, request.headers + identity.header()
         if request.idempotency_key is not None:
             headers += f"Idempotency-Key: {quote(request.idempotency_key)}\r\n"
@@ -75,7 +75,7 @@ def attempt(request: Request[T], endpoint: Endpoint, identity: Identity, timeout
             response.content = yield from connection.read()
             finished, connection = connection, None
             endpoint.give_back(finished)
-        yield from identity.check(endpoint, response, connect_s)
+        identity.check(endpoint, response)
         connection = None
     except WrongCluster as cause:
         return Failure(Refused(str(cause), "wrong_cluster"), sent, unfit=True)

@@ -67,7 +67,7 @@ class AsyncClient:
                      timeout: float | None = None) -> bool | None:
         """Deletes a key, and returns whether it existed. A false condition raises ConditionFailed.
 
-        A node before release 0.7.0 does not tell, and the result is then None.
+        The result is None if a proxy drops the header Decree-Deleted.
         """
         if if_version == 0:
             await self.batch(op.check(key, 0), timeout=timeout)

@@ -1,12 +1,11 @@
 """Delivers one request: chooses a node, retries, and applies a write at most once."""
 import dataclasses
-import os
 import re
 import ssl
 import time
 import uuid
 from collections.abc import Iterable
-from typing import TypeVar, cast
+from typing import TypeVar
 from urllib.parse import quote
 
 from ._attempt import Failure, Request, attempt
@@ -24,7 +23,6 @@ _FIRST_ATTEMPT_S = 2.0
 _SLOW_S = 0.05  # A call that is cancelled sooner says nothing about its node.
 _MARGIN_S = 1.0  # Lets a node report its own timeout, which tells the outcome.
 _READ_MARGIN_S = 0.1  # A read has no outcome that is worth waiting for after the deadline.
-_MAX_PEM_BYTES = 16 << 20
 _OPEN_SESSION = Request("POST", "/v1/sessions", body=b"", timed=False,
                         parse=lambda response: quote(response.json()["session"], ""))
 
@@ -42,8 +40,6 @@ class Delivery:
             raise TypeError(f"token must be str, not {type(token).__name__}")
         if token is not None and not re.fullmatch(r"[ -~]+", token := token.strip()):
             raise ValueError("the token must be one line of ASCII text")
-        if isinstance(given := cast(object, tls), (bool, str, os.PathLike)) and given:
-            tls = _context_of(given)
         if tls is not None and not hasattr(tls, "wrap_socket"):
             raise TypeError(f"tls must be an ssl.SSLContext, not {type(tls).__name__}")
         listed = endpoints.split(",") if isinstance(endpoints, str) else endpoints
@@ -124,7 +120,7 @@ class Delivery:
             except Refused as error:
                 if error.status in (None, 401, 421):
                     raise
-                sessions.offer(None)  # An older cluster, or a proxy that passes only some routes.
+                sessions.offer(None)  # A proxy that passes only some routes.
 
     def _repeat(self, request: Request[T], ticket: Ticket, deadline: float) -> Steps[T]:
         request.session, request.idempotency_key = ticket.query(), None
@@ -182,23 +178,6 @@ class Delivery:
         if request.recover:
             return request.recover(error)
         raise error
-
-
-def _context_of(trusted: "bool | str | os.PathLike[str]") -> ssl.SSLContext:
-    """Release 0.4.0 also took True, or the path of the authorities."""
-    if isinstance(trusted, bool):
-        return ssl.create_default_context()
-    if os.path.isdir(trusted):
-        return ssl.create_default_context(capath=trusted)
-    with open(trusted, "rb") as file:  # OpenSSL would read it without a bound.
-        pem = file.read(_MAX_PEM_BYTES + 1)
-    if len(pem) > _MAX_PEM_BYTES:
-        raise ValueError(f"{os.fspath(trusted)} is larger than the limit of "
-                         f"{_MAX_PEM_BYTES >> 20} MiB")
-    if os.path.isfile(trusted):
-        return ssl.create_default_context(cafile=trusted)
-    # A pipe can be read only once. Empty data would select the system's authorities.
-    return ssl.create_default_context(cadata=pem.decode("ascii", "ignore") + "\n")
 
 
 def _doubt(error: Error, key: str | None) -> OutcomeUnknown:

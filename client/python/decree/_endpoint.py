@@ -60,8 +60,6 @@ class Endpoint:
         client_pools.append(self._idle)
         self._max_idle = MAX_CALLS
         self._has_answered = False
-        self.cluster = ""  # The last one that it named.
-        self.checks_cluster = False  # Its last response named the client's cluster.
 
     def encode(self, method: str, target: str, headers: str = "", body: bytes | None = None,
                anonymous: bool = False) -> bytes:

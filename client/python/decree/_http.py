@@ -54,7 +54,6 @@ class Connection:
         self._sock, self.url = sock, url
         self.silence_s = 0.0  # How long the peer may neither send nor receive.
         self.idle_since = 0.0
-        self.identified = False  # The peer was asked for its cluster.
         self._buffer = b""
         self._keep_alive = True
         self._more_chunks = False

@@ -1,8 +1,8 @@
 """Finds the port of a bare host name.
 
-Release 0.4.0 used the scheme's port, and 0.5.0 preferred Decree's own. Either may belong to another
-program, so both are first asked without the token. Only a proxy that demands it, in the one place
-where both releases would have sent it, gets it before Decree has answered.
+Decree may be at its own port, or behind a proxy at the scheme's. Either may belong to another
+program, so both are first asked without the token. Only a proxy at the scheme's port that demands
+it gets it before Decree has answered.
 """
 import contextlib
 import math
@@ -43,18 +43,18 @@ def choose_port(endpoint: Endpoint, path: str, timeout_s: float) -> Steps[None]:
         if isinstance(errors[ports[-1]], ssl.SSLCertVerificationError):
             raise errors[ports[-1]]
         raise OSError("; ".join(f"port {port}: {error}" for port, error in errors.items()))
-    if len(clusters) > 1:
-        yield from _require_one_cluster(endpoint, clusters, timeout_s / 2)
-    # A node that does not name its cluster is older than 0.5.0, so the older meaning holds. A
-    # password is for the proxy, and a node would refuse it.
-    chosen = list(clusters)[0 if all(clusters.values()) and not endpoint.has_password else -1]
+    if len(set(clusters.values()) - {""}) > 1:
+        both = " and ".join(f"cluster {name} at port {port}" for port, name in clusters.items())
+        raise WrongCluster(f"{endpoint.url} has two stores, {both}; add the port to the endpoint")
+    # A password is for the proxy, and a node would refuse it.
+    chosen = list(clusters)[-1 if endpoint.has_password else 0]
     if len(endpoint.ports) > 1:  # Otherwise another call has chosen meanwhile.
         endpoint.ports = [chosen]
 
 
 def _probe(endpoint: Endpoint, port: int, path: str, may_log_in: bool, timeout_s: float,
            accept_s: float) -> Steps[str]:
-    """Returns the cluster, or "" if the node does not name it."""
+    """Returns the cluster, or "" if the node has none yet or a proxy drops the header."""
     scheme = "basic" if endpoint.has_password else "bearer"
     for target in (_PROBE, f"{path}?probe=1"):  # A node refuses the unknown parameter too.
         request = endpoint.encode("GET", target, anonymous=True)
@@ -75,18 +75,6 @@ def _cluster_in(response: Response) -> str | None:
         if response.json()["outcome"] == "not_applied":
             return ""
     return None
-
-
-def _require_one_cluster(endpoint: Endpoint, clusters: dict[int, str],
-                         timeout_s: float) -> Steps[None]:
-    status = endpoint.encode("GET", "/v1/admin/cluster")
-    for port in [port for port, cluster in clusters.items() if not cluster]:
-        with contextlib.suppress(OSError, ValueError, LookupError, TypeError):
-            response = yield from _ask(endpoint, port, status, timeout_s)
-            clusters[port] = str(response.json()["cluster_id"])
-    if len(set(clusters.values()) - {""}) > 1:
-        both = " and ".join(f"cluster {name} at port {port}" for port, name in clusters.items())
-        raise WrongCluster(f"{endpoint.url} has two stores, {both}; add the port to the endpoint")
 
 
 def _ask(endpoint: Endpoint, port: int, request: bytes, timeout_s: float,

@@ -16,8 +16,7 @@ from ._values import Json
 
 _SEQUENCE, _SESSION, _DIGEST = r"(?P<sequence>\d+)", r"(?P<id>[\w.~%-]+)", r"(?P<digest>[0-9a-f]+)"
 _KEY = re.compile(rf"decree-repeat\.\w+\.\w+\.{_SEQUENCE}\.{_SESSION}\.{_DIGEST}\.-*", re.ASCII)
-_KEY_OF_0_5 = re.compile(rf"decree-session\.{_SEQUENCE}\.{_DIGEST}\.{_SESSION}=*", re.ASCII)
-_KEY_BYTES = 256  # Too long for an ordinary key, so no older node or client runs the write again.
+_KEY_BYTES = 256  # Too long for an ordinary key, so no native client runs the write again.
 
 
 def key_of(ticket: Ticket, request: Request[Any]) -> str:
@@ -30,7 +29,7 @@ def key_of(ticket: Ticket, request: Request[Any]) -> str:
 
 
 def ticket_in_key(key: str, request: Request[Any]) -> Ticket | None:
-    if not (parts := _KEY.fullmatch(key) or _KEY_OF_0_5.fullmatch(key)):
+    if not (parts := _KEY.fullmatch(key)):
         return None
     if parts["digest"] != _digest(request):  # A node would send the other request's response.
         raise Refused("the idempotency key belongs to a different request", "impossible")

@@ -41,7 +41,7 @@ class Result:
     value: bytes | None  # What a get found, or the decimal sum of an add.
     created: bool
     expires_at: datetime | None
-    # A delete found its key. A node before release 0.7.0 does not tell.
+    # A delete found its key.
     deleted: bool = field(default=False, compare=False)
 
     @property
