@@ -11,14 +11,6 @@ from large_rows import failover, idle, small
 from large_rows.subject import standalone
 
 _OF_A_ROW = ("ops_per_s", "p50_ms", "p99_ms", "cpu_us_per_op")
-# Scripts select rows of the JSON report by label, so it keeps the labels of earlier releases.
-_JSON_LABELS = {
-    "64 groups, times 1 group, 64 in flight": "64 groups, times 1 group, 64 under way",
-    "64 groups, times 1 group, 1,024 in flight": "the same, 1,024 under way",
-    "write outage, median, s": "longest silence, median, s",
-    "1,024 idle shards per node": "1,024 idle shards a node",
-    "write amplification per replica": "bytes written by a replica for each put",
-}
 
 
 def measure(options):
@@ -85,8 +77,7 @@ def main():
     for work, figure, (sign, wanted), values in rows(ratios, of, options.kills):
         median = statistics.median(values)
         met = median >= wanted if sign == ">=" else median <= wanted
-        told.append({"work": _JSON_LABELS.get(work, work) or told[-1]["work"],
-                     "figure": _JSON_LABELS.get(figure, figure), "wanted": [sign, wanted],
+        told.append({"work": work or told[-1]["work"], "figure": figure, "wanted": [sign, wanted],
                      "values": values, "median": median, "met": met})
         cells = [f"{value:,.0f}" if value >= 1000 else f"{value:.2f}"
                  for value in (median, min(values), max(values))]

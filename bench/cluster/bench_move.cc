@@ -96,18 +96,11 @@ double MedianOf(const json::array& moves, const char* figure, const char* per = 
   return Number(SpreadJson(figures), "median");
 }
 
-// Redis 7's resharding speed on another machine. The ratios to it say nothing about this run, and
-// remain only in the JSON and plain output, for scripts that were written against 0.1.0.
-constexpr double kRedisLoadedMibPerS = 5.9;
-constexpr double kRedisIdleMibPerS = 28.8;
-
 // Of the files' bytes a second up to a moment of the move, alone and against the copy.
 json::object SpeedJson(const json::array& moves, const char* moment) {
   const double mib_per_s = MedianOf(moves, "copy_bytes", moment) / (1 << 20);
   return {{"seconds", MedianOf(moves, moment)},
           {"mib_per_s", mib_per_s},
-          {"of_redis_loaded", mib_per_s / kRedisLoadedMibPerS},
-          {"of_redis_idle", mib_per_s / kRedisIdleMibPerS},
           {"of_copy", MedianOf(moves, "copy_s", moment)}};
 }
 

@@ -94,7 +94,6 @@ def test_where_all_nodes_hold_all_shards_they_move_between_disks(cluster):
     disks = report["disks"][-1]["disks"]
     expect(report["moves"]["done"] == 2 and [disk["disk"] for disk in disks] == [0, 1] and
            sum(disk["replicas"] for disk in disks) == 4, f"{report['moves']} {disks}")
-    expect(all(one["reached"] is not None for one in report["targets"]), f"{report['targets']}")
     cost = report["phases"][2]["to_calm"]
     expect("p99" in cost or cost["not_judged"] == "too short to judge", f"{cost}")
 

@@ -130,8 +130,6 @@ def test_a_move_is_measured_beside_a_copy(cluster):
         expect(times == sorted(times) and times[0] > 0, f"stages in their order: {move}")
         expect(move["bytes"] >= 2 << 20 and move["copy_bytes"] > 0, f"all the bytes: {move}")
     expect(0 < report["verified"]["of_copy"], f"{report}")
-    done = report["done"]
-    expect(abs(done["of_redis_idle"] * 28.8 - done["mib_per_s"]) < 0.01, f"beside Redis: {done}")
     expect(len(report["targets"]) == 2, f"{report['targets']}")
 
 

@@ -156,14 +156,7 @@ json::array RebalanceTargets(const json::value& report) {
                              const std::string& figure) {
     const json::value worst = WorstPhase(report, figure);
     if (!worst.is_null()) label += " (" + Field(worst, "phase") + ")";
-    json::value reached = Lookup(worst, "/to_calm/" + figure);
-    // Released scripts judge a few short manual moves, and must still be able to pass.
-    if (worst.is_null() && Lookup(report, "/settings/observe_s") == 0.0) {
-      reached = Lookup(
-          report,
-          (joins_first ? "/ratios_to_control/moves/" : "/ratios_to_baseline/moves/") + figure);
-      if (!reached.is_null()) label += " (too short to be reliable)";
-    }
+    const json::value reached = Lookup(worst, "/to_calm/" + figure);
     const double noise =
         Number(Lookup(worst, "/to_calm/noise"), figure == "worst_second" ? "throughput" : figure);
     if (limits.contains(figure))

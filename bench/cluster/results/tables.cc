@@ -74,9 +74,7 @@ void PrintMoveSpeeds(Context& context, const json::value& report) {
                                {{"STAGE", "/name"},
                                 {"SECONDS", "/seconds", 2},
                                 {"MIB/S", "/mib_per_s"},
-                                {"X CP + SYNC", "/of_copy", 2},
-                                {"", "/of_redis_loaded", 1, kPlainOnly},
-                                {"", "/of_redis_idle", 1, kPlainOnly}}));
+                                {"X CP + SYNC", "/of_copy", 2}}));
   context.out << "medians of " << List(report, "moves").size() << " moves; cp + sync "
               << Digits(report.at("copy_mib_per_s"), 0) << " MiB/s\n";
 }

@@ -147,7 +147,7 @@ TEST(BenchTargetsTest, ObservedSecondsAreNamedAfterTheirMoves) {
 
 TEST(BenchTargetsTest, AMoveIsComparedWithACopyOnly) {
   json::object report = json::parse(R"({"up_to_catch_up": {"of_copy": 0.6},
-    "verified": {"of_copy": 0.3}, "done": {"of_redis_loaded": 1, "of_redis_idle": 1}})")
+    "verified": {"of_copy": 0.3}})")
                             .as_object();
   EXPECT_TRUE(Missed(MoveTargets(report)).empty());
   report["up_to_catch_up"].as_object()["of_copy"] = 0.59;
