@@ -106,7 +106,7 @@ paths:
       responses:
         '204':
           description: The key was deleted or did not exist
-          headers: {Decree-Deleted: {description: 'Whether the key existed. Absent before release 0.7.0', schema: {type: boolean}},
+          headers: {Decree-Deleted: {description: 'Whether the key existed', schema: {type: boolean}},
                     Decree-Shard: {$ref: '#/components/headers/Shard'}, Decree-Epoch: {$ref: '#/components/headers/Epoch'},
                     Decree-Node: {$ref: '#/components/headers/Node'}, Decree-Cluster: {$ref: '#/components/headers/Cluster'}}
         '412': {$ref: '#/components/responses/PreconditionFailed'}
@@ -188,10 +188,8 @@ paths:
         An empty batch succeeds, and its idempotency key is not remembered.
         The operations are limited to 512 and to 2 MiB in total, the values read to 2 MiB (64 KiB
         with an idempotency key), and the request body to 4 MiB.
-        An add to a value that is not a number, or that overflows, returns 422. Keys of several
-        shards and the operations get, add and touch need format level 2, and return 422 until
-        `decree upgrade finalize` has run. Likewise, check_range and the TTL `keep` need format
-        level 4. Ranges with more than 10000 keys together return 413.
+        An add to a value that is not a number, or that overflows, returns 422.
+        Ranges with more than 10000 keys together return 413.
       parameters:
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/idempotencyKey'}
@@ -226,9 +224,7 @@ paths:
       summary: Get a session, in which writes are safe to repeat
       description: >-
         The session is valid at every node, for all keys, and with any token of the same prefix.
-        Below format level 6, it needs the same token. Use it for
-        new writes for up to ten minutes. It need not be closed. Returns 422 below format level 5.
-        Earlier releases return 403 or 404.
+        Use it for new writes for up to ten minutes. It need not be closed.
       parameters:
         - {$ref: '#/components/parameters/cluster'}
       responses:
@@ -248,7 +244,7 @@ paths:
       description: >-
         The instant lies within this request. Pass the ID as `snapshot` to gets, scans and counts at
         any node. Needs the role `read` for the prefix. Returns 429 if a node holds too many
-        snapshots, and 422 below format level 6. Earlier releases return 403 or 404.
+        snapshots.
       parameters:
         - {name: prefix, in: query, description: Only keys with this prefix can be read, schema: {type: string}}
         - {name: ttl, in: query, description: 'It ends once it has not been read for this long, at most 1h', schema: {type: string, default: 1m}}
@@ -352,11 +348,11 @@ paths:
           schema: {type: boolean, default: false}
         - name: serving
           in: query
-          description: Also require that this node has reached some shard's quorum within five seconds. Ignored before release 0.6.0
+          description: Also require that this node has reached some shard's quorum within five seconds
           schema: {type: boolean, default: false}
         - name: caught_up
           in: query
-          description: Also require that this node has caught up and its shards have a quorum. Ignored before release 0.3.0
+          description: Also require that this node has caught up and its shards have a quorum
           schema: {type: boolean, default: false}
       responses:
         '200': {description: The node is ready to serve requests, content: {text/plain: {schema: {type: string}}}}
@@ -460,7 +456,8 @@ paths:
       summary: Raise the cluster's format level to the newest
       description: >-
         Afterwards no node can be downgraded. Answers 409 while a node runs an older release, and
-        503 while a node that is not removed does not respond. Safe to repeat.
+        503 while a node that is not removed does not respond. Safe to repeat. Unless the nodes
+        run with `--auto-finalize off`, the cluster does this by itself.
       parameters: [{$ref: '#/components/parameters/timeout'}]
       responses:
         '200':
@@ -578,7 +575,7 @@ paths:
     post:
       tags: [cluster]
       operationId: drainDisk
-      summary: Move all replicas off one disk of a node; needs format level 5
+      summary: Move all replicas off one disk of a node
       parameters: [{$ref: '#/components/parameters/idempotencyKey'}]
       requestBody:
         required: true
@@ -592,7 +589,7 @@ paths:
     post:
       tags: [cluster]
       operationId: undrainDisk
-      summary: End the drain of a disk; needs format level 5
+      summary: End the drain of a disk
       parameters: [{$ref: '#/components/parameters/idempotencyKey'}]
       requestBody:
         required: true
@@ -606,7 +603,7 @@ paths:
     post:
       tags: [cluster]
       operationId: removeDisk
-      summary: Remove an empty disk permanently; needs format level 5
+      summary: Remove an empty disk permanently
       parameters: [{$ref: '#/components/parameters/idempotencyKey'}]
       requestBody:
         required: true
@@ -695,8 +692,8 @@ paths:
       operationId: splitShard
       summary: Split a shard in two
       description: >-
-        Returns 409 while the shard moves or sweeps, and 422 if it cannot split, for example below
-        format level 3. Shards never merge. Absent before release 0.3.0.
+        Returns 409 while the shard moves or sweeps, and 422 if it cannot split.
+        Shards never merge.
       parameters: [{$ref: '#/components/parameters/idempotencyKey'}]
       requestBody:
         content:
@@ -705,7 +702,7 @@ paths:
               type: object
               properties:
                 force: {type: [boolean, 'null'], deprecated: true, description: Has no effect}
-                during_sweep: {type: [boolean, 'null'], description: 'From format level 4, split although the shard is `sweeping`. One compaction then serves both splits'}
+                during_sweep: {type: [boolean, 'null'], description: 'Split although the shard is `sweeping`. One compaction then serves both splits'}
       responses:
         '202':
           description: The split has started, as a move of kind `split`
@@ -774,7 +771,7 @@ paths:
       summary: List the read snapshots of all nodes, the oldest first
       description: >-
         Without the role `admin`, only the caller's own snapshots have an ID and an owner. Those of
-        backups are not listed. Releases before 0.7.0 return 404.
+        backups are not listed.
       parameters:
         - {name: shard, in: query, description: Only snapshots that can read this shard, schema: {$ref: '#/components/schemas/Id'}}
       responses:
@@ -1053,7 +1050,7 @@ components:
       in: query
       description: Request timeout such as 500ms or 2s; at most 1h
       schema: {type: string, default: 2s}
-    ttl: {name: ttl, in: query, description: 'Time to live such as 30s, 1h30m or 7d; at most 36500d. Without it, the put removes the expiry. `keep` (format level 4) keeps the expiry, and a new key gets none', schema: {type: string}}
+    ttl: {name: ttl, in: query, description: 'Time to live such as 30s, 1h30m or 7d; at most 36500d. Without it, the put removes the expiry. `keep` keeps the expiry, and a new key gets none', schema: {type: string}}
     consistency:
       name: consistency
       in: query
@@ -1162,8 +1159,7 @@ components:
       type: string
       description: >-
         The sibling field without the `_text` suffix, worded for display. The wording may change
-        between releases, so do not parse it. Absent if the placement leader runs an older release;
-        show the sibling field instead.
+        between releases, so do not parse it.
     Switch: {type: string, enum: ['on', 'off']}
     ErrorCode:
       type: string
@@ -1238,8 +1234,8 @@ components:
         value: {type: [string, 'null'], description: Null for a delete}
         value_b64: {type: string, description: Base64; replaces `value` if the value is not valid UTF-8}
         version: {type: string}
-        expires_at: {type: integer, description: 'For a put, the expiry in Unix milliseconds, if the key has a TTL. A change has it from format level 3'}
-        expired: {type: boolean, description: 'True for a delete that is an expiry, from format level 3; otherwise absent'}
+        expires_at: {type: integer, description: 'For a put, the expiry in Unix milliseconds, if the key has a TTL'}
+        expired: {type: boolean, description: 'True for a delete that is an expiry; otherwise absent'}
     Batch:
       type: object
       required: [ops]
@@ -1278,7 +1274,7 @@ components:
               value: {type: string, description: 'The value that a get found, or the new value of an add'}
               value_b64: {type: string, description: Base64; replaces `value` if the value is not valid UTF-8}
               created: {type: boolean, description: True if a put created the key}
-              deleted: {type: boolean, description: 'True if a delete found its key, and otherwise absent. Absent before release 0.7.0'}
+              deleted: {type: boolean, description: 'True if a delete found its key, and otherwise absent'}
               expires_at: {type: integer, description: 'Expiry in Unix milliseconds, if the key has a TTL'}
     BatchProblem:
       type: object
@@ -1304,22 +1300,22 @@ components:
         shards: {type: integer}
         replicas: {type: integer}
         split: {$ref: '#/components/schemas/Switch'}
-        root_shards: {type: integer, description: 'Number of shards that the store was created with. Absent before release 0.3.0'}
-        shards_sweeping: {type: integer, description: 'Shards whose counters include keys that a split gave away. Absent before release 0.3.0'}
-        shards_compacting: {type: integer, description: 'Shards with a replica that still stores such keys. Absent before release 0.4.0'}
+        root_shards: {type: integer, description: 'Number of shards that the store was created with'}
+        shards_sweeping: {type: integer, description: 'Shards whose counters include keys that a split gave away'}
+        shards_compacting: {type: integer, description: 'Shards with a replica that still stores such keys'}
         splits_pending: {$ref: '#/components/schemas/PendingSplits'}
-        placement_replicas: {type: integer, description: 'Replication target of the placement group. Absent before release 0.5.0'}
-        failures_tolerated: {type: integer, description: 'Further voters that every group can lose, or -1 if one cannot write. Absent before release 0.5.0'}
-        nodes_degraded: {type: object, additionalProperties: {type: string}, description: 'By node ID, a voter of one of its groups that is behind or on a full disk. Absent before release 0.5.0'}
+        placement_replicas: {type: integer, description: 'Replication target of the placement group'}
+        failures_tolerated: {type: integer, description: 'Further voters that every group can lose, or -1 if one cannot write'}
+        nodes_degraded: {type: object, additionalProperties: {type: string}, description: 'By node ID, a voter of one of its groups that is behind or on a full disk'}
         shards_healthy: {type: integer}
         shards_under_replicated: {type: integer}
         shards_leaderless: {type: integer}
         shards_missing_copies: {type: integer, description: 'Shards with too few live replicas, counting both voters and learners'}
-        shards_diverged: {type: integer, description: 'Shards whose replicas differed at their last comparison, or disagreed with their key count. They are not healthy. Absent in release 0.1.0'}
-        shards_zone_majority: {type: integer, description: 'Shards, counting the placement group, in which one zone holds most voters although another placement would avoid that. Absent before release 0.3.0'}
+        shards_diverged: {type: integer, description: 'Shards whose replicas differed at their last comparison, or disagreed with their key count. They are not healthy'}
+        shards_zone_majority: {type: integer, description: 'Shards, counting the placement group, in which one zone holds most voters although another placement would avoid that'}
         repairs_pending:
           type: array
-          description: Dead nodes and missing or failed disks that still hold replicas. Absent before release 0.3.0
+          description: Dead nodes and missing or failed disks that still hold replicas
           items:
             type: object
             required: [node, disk, starts_in_s, reason]
@@ -1328,18 +1324,18 @@ components:
               disk: {type: [integer, 'null'], description: Null if the whole node is dead}
               starts_in_s: {type: [integer, 'null'], description: '0 if repair is due; null if it is switched off or no node can take the replicas'}
               reason: {type: string}
-        replicas_stale: {type: integer, description: 'Replicas on restored disks that do not vote until they are replaced. Absent in release 0.1.0'}
+        replicas_stale: {type: integer, description: 'Replicas on restored disks that do not vote until they are replaced'}
         moves_active: {type: integer}
         rebalance: {$ref: '#/components/schemas/Switch'}
         repair: {$ref: '#/components/schemas/Switch'}
         drain: {$ref: '#/components/schemas/Switch'}
         spread: {type: number}
         time: {type: integer, description: 'The time on which a majority of the nodes agrees, in Unix milliseconds'}
-        format_level: {type: integer, description: 'Absent while the placement leader runs release 0.1.0, which means level 1'}
-        upgrade_due: {type: boolean, description: 'Every node supports a higher format level, so the upgrade can be finalized'}
+        format_level: {type: integer}
+        upgrade_due: {type: boolean, description: 'Every node supports a higher format level, so the upgrade can be finalized. That happens after ten minutes, unless `--auto-finalize` is off'}
         backup:
           type: [object, 'null']
-          description: Scheduled backups. Null if the placement leader has no `--backup-to`. Absent before release 0.7.0
+          description: Scheduled backups. Null if the placement leader has no `--backup-to`
           required: [location, time, error]
           properties:
             location: {type: string, description: The URL without its parameters}
@@ -1347,7 +1343,7 @@ components:
             error: {type: [string, 'null'], description: Why the last attempt failed; null after a success}
         nodes_awaiting_restore:
           type: array
-          description: Live nodes that serve no data yet because of `--restore-if-new`. Below format level 7, at most the placement leader. Absent before release 0.7.0
+          description: Live nodes that serve no data yet because of `--restore-if-new`
           items: {$ref: '#/components/schemas/Id'}
         alarms:
           type: array
@@ -1372,7 +1368,7 @@ components:
               reason_text: {$ref: '#/components/schemas/DisplayText'}
     PendingSplits:
       type: array
-      description: Up to eight splits that have a cause but have not started, the soonest first. Absent before release 0.4.0
+      description: Up to eight splits that have a cause but have not started, the soonest first
       items:
         type: object
         required: [shard, starts_in_s, rule, reason]
@@ -1404,13 +1400,13 @@ components:
               capacity_bytes: {type: integer}
               used_bytes: {type: integer}
               state: {type: string, x-extensible-enum: [ok, failed, draining, drained, removed]}
-              replicas: {type: integer, description: Absent before release 0.5.0}
-              replica_bytes: {type: integer, description: 'Estimated size of its replicas on disk. Absent before release 0.5.0'}
-              high: {type: boolean, description: 'It is full or above its high mark. Absent before release 0.5.0'}
-        health: {type: string, x-extensible-enum: [healthy, slow, unsteady], description: Absent before release 0.5.0}
-        load: {type: [number, 'null'], description: 'Share of the time in which its workers run or wait for a CPU. Null below format level 5. Absent before release 0.5.0'}
-        speed: {type: number, description: 'Relative to the fastest node. It follows the CPU quota, and is otherwise 1, until the node has been a bottleneck. Absent before release 0.5.0'}
-        all_shards: {type: boolean, description: 'The node asks for a voter of every shard. Absent before release 0.6.0'}
+              replicas: {type: integer}
+              replica_bytes: {type: integer, description: 'Estimated size of its replicas on disk'}
+              high: {type: boolean, description: 'It is full or above its high mark'}
+        health: {type: string, x-extensible-enum: [healthy, slow, unsteady]}
+        load: {type: [number, 'null'], description: 'Share of the time in which its workers run or wait for a CPU'}
+        speed: {type: number, description: 'Relative to the fastest node. It follows the CPU quota, and is otherwise 1, until the node has been a bottleneck'}
+        all_shards: {type: boolean, description: 'The node asks for a voter of every shard'}
         replicas: {type: integer}
         leaders: {type: integer}
         bytes: {type: integer}
@@ -1441,9 +1437,9 @@ components:
         id: {$ref: '#/components/schemas/ShardId'}
         hash_start: {type: [string, 'null']}
         hash_end: {type: [string, 'null']}
-        depth: {type: [integer, 'null'], description: 'Number of leading bits that its hashes share. Absent before release 0.3.0'}
-        sweeping: {type: boolean, description: '`keys` and `bytes` still include keys that a split gave away. Absent before release 0.3.0'}
-        compacting: {type: boolean, description: 'A replica still stores such keys. Always false below format level 4. Absent before release 0.4.0'}
+        depth: {type: [integer, 'null'], description: 'Number of leading bits that its hashes share'}
+        sweeping: {type: boolean, description: '`keys` and `bytes` still include keys that a split gave away'}
+        compacting: {type: boolean, description: 'A replica still stores such keys'}
         epoch: {type: integer}
         leader: {$ref: '#/components/schemas/NullableId'}
         replicas:
@@ -1456,7 +1452,7 @@ components:
               node: {$ref: '#/components/schemas/Id'}
               disk: {$ref: '#/components/schemas/NullableId'}
               role: {type: string, x-extensible-enum: [voter, learner]}
-              state: {type: string, x-extensible-enum: [ok, node_down, not_open, disk_full, behind, unreachable, disk_stalled, damaged], description: 'Whether it can take part in a new write. Absent before release 0.5.0'}
+              state: {type: string, x-extensible-enum: [ok, node_down, not_open, disk_full, behind, unreachable, disk_stalled, damaged], description: 'Whether it can take part in a new write'}
               applied: {type: [integer, 'null']}
         keys: {type: integer}
         bytes: {type: integer}
@@ -1472,8 +1468,8 @@ components:
         to: {$ref: '#/components/schemas/NullableId'}
         from_disk: {$ref: '#/components/schemas/NullableId'}
         to_disk: {$ref: '#/components/schemas/NullableId'}
-        kind: {type: string, x-extensible-enum: [move, split], description: Absent before release 0.3.0}
-        child: {type: [integer, 'null'], description: 'The shard that a split creates. Absent before release 0.3.0'}
+        kind: {type: string, x-extensible-enum: [move, split]}
+        child: {type: [integer, 'null'], description: 'The shard that a split creates'}
         stage:
           type: string
           x-extensible-enum: [intent, add_learner, snapshot, catch_up, verify, seal, activate, publish, clean_up, done, rolled_back]
@@ -1492,7 +1488,7 @@ components:
         error_text: {type: [string, 'null'], description: '`error` worded for display (see DisplayText); null if `error` is null'}
         created: {type: integer}
         finished: {type: [integer, 'null']}
-    Goal: {type: string, x-extensible-enum: [replicas, zones, space, all_shards, leaders, load, balance], description: 'What the action improves. Absent before release 0.5.0'}
+    Goal: {type: string, x-extensible-enum: [replicas, zones, space, all_shards, leaders, load, balance], description: 'What the action improves'}
     Plan:
       type: object
       required: [id, moves, more, transfers, rejected, rejected_more, bytes, seconds, spread_before, spread_after]
@@ -1515,8 +1511,8 @@ components:
               reason_text: {$ref: '#/components/schemas/DisplayText'}
               bytes: {type: integer}
               seconds: {type: number}
-        nodes: {type: array, description: Absent before release 0.5.0, items: {$ref: '#/components/schemas/Node'}}
-        incomplete: {type: boolean, description: 'The search was cut short, so later plans may find further moves. Absent before release 0.5.0'}
+        nodes: {type: array, items: {$ref: '#/components/schemas/Node'}}
+        incomplete: {type: boolean, description: 'The search was cut short, so later plans may find further moves'}
         more: {type: integer, description: Number of moves not listed; executing the plan runs only the listed ones}
         transfers:
           type: array
@@ -1581,7 +1577,7 @@ components:
         equal: {type: boolean, description: 'The digests are equal. Equal replicas can still have a `key_count_mismatch`'}
         key_count_mismatch:
           type: [object, 'null']
-          description: Set if the rows of a replica disagree with its own key count. Absent before release 0.7.0.
+          description: Set if the rows of a replica disagree with its own key count.
           required: [detail, advice]
           properties:
             detail: {type: string, description: The nodes and their numbers}
@@ -1596,9 +1592,9 @@ components:
               replica: {$ref: '#/components/schemas/Id'}
               digest: {type: [string, 'null']}
               problem: {type: [string, 'null'], description: 'Why the replica was not queried, or lacked the descriptors or memory to answer'}
-              reading: {type: boolean, description: The replica is making progress with its digest. Repeat the request at once to keep waiting for the same slot. Absent before release 0.4.0.}
-              keys: {type: [integer, 'null'], description: 'The key count that the replica keeps. Null without a readable digest, in the placement group, on a node before release 0.7.0, and from format level 4 while the shard is `sweeping`. Absent before release 0.7.0.'}
-              rows: {type: [integer, 'null'], description: 'The keys that it stores, including expired ones that are not yet purged. Null or absent as `keys` is.'}
+              reading: {type: boolean, description: The replica is making progress with its digest. Repeat the request at once to keep waiting for the same slot.}
+              keys: {type: [integer, 'null'], description: 'The key count that the replica keeps. Null without a readable digest, in the placement group, and while the shard is `sweeping`'}
+              rows: {type: [integer, 'null'], description: 'The keys that it stores, including expired ones that are not yet purged. Null as `keys` is'}
     Compaction:
       type: object
       required: [id, state, shards, replicas_total, replicas_done, replicas_skipped, replicas_failed, bytes_before, bytes_after, problems]
@@ -1627,7 +1623,7 @@ components:
       type: object
       required: [id, prefix, age_s, ttl_s, owner, memory_bytes, keeps_old_data, nodes]
       properties:
-        id: {type: [string, 'null'], description: 'The ID for reads and for the release. Null if the caller may not see it, or if a node of release 0.6.0 took the snapshot'}
+        id: {type: [string, 'null'], description: 'The ID for reads and for the release. Null if the caller may not see it'}
         prefix: {type: string, description: Bytes that are not UTF-8 are replaced}
         age_s: {type: number}
         ttl_s: {type: number}
@@ -1637,7 +1633,7 @@ components:
         nodes: {type: array, description: 'The nodes that hold a part of it. It ends if one of them stops', items: {$ref: '#/components/schemas/Id'}}
     UnansweredNodes:
       type: array
-      description: Nodes that are down, or that run a release before 0.7.0. Snapshots that only they hold are left out
+      description: Nodes that are down. Snapshots that only they hold are left out
       items:
         type: object
         required: [node, detail]
@@ -1669,15 +1665,15 @@ components:
         drain: {$ref: '#/components/schemas/Switch'}
         replicas: {type: integer, minimum: 1, maximum: 5, description: 'Replication factor; if it is even, one replica is a learner'}
         threshold_percent: {type: integer, minimum: 1, maximum: 100}
-        disk_high_percent: {type: integer, minimum: 0, maximum: 100, description: 'Replicas leave a disk above this while others have room. It is at least 10. Until it is set, also to 90, replicas stay while 10 GiB are free, and from format level 6, setting 0 restores that. Below format level 5 it is absent, setting it returns 422, and 90 applies'}
+        disk_high_percent: {type: integer, minimum: 0, maximum: 100, description: 'Replicas leave a disk above this while others have room. It is at least 10. Until it is set, also to 90, replicas stay while 10 GiB are free, and setting 0 restores that'}
         move_rate_bytes_per_s: {type: integer, minimum: 1024, maximum: 1099511627776}
         moves_per_disk: {type: integer, minimum: 1, maximum: 64, description: 'Maximum concurrent moves per disk in each direction. A shard under 64 MiB counts as a fraction of a move, at least 1/16'}
         dead_node_delay_s: {type: integer, minimum: 1}
         switch_wait_ms: {type: integer, minimum: 1, maximum: 10000}
         move_stall_s: {type: integer, minimum: 1}
-        leader_zones: {type: array, items: {type: string}, description: 'Zones that leaders prefer. If it is empty, leaders avoid nodes that are far from a quorum. Setting it returns 422 below format level 3, where it is absent, or if no node is in a zone'}
-        follower_reads: {type: string, enum: ['on', 'off'], description: 'Whether followers answer linearizable reads. Below format level 5 it is absent, and setting it returns 422'}
-        split: {type: string, enum: ['on', 'off'], description: 'Whether shards split automatically. This and the next two are absent below format level 3, where setting them returns 422'}
+        leader_zones: {type: array, items: {type: string}, description: 'Zones that leaders prefer. If it is empty, leaders avoid nodes that are far from a quorum. Setting it returns 422 if no node is in a zone'}
+        follower_reads: {type: string, enum: ['on', 'off'], description: 'Whether followers answer linearizable reads'}
+        split: {type: string, enum: ['on', 'off'], description: 'Whether shards split automatically'}
         split_bytes: {type: integer, minimum: 1024, description: Size above which a shard splits}
         split_ops_per_s: {type: integer, minimum: 100, description: Request rate above which a shard splits}
-        move_verify: {type: string, enum: [checksums, full], description: 'How a move verifies its new replica; full reads every row again. Below format level 3 it is absent, setting it returns 422, and verification is full'}
+        move_verify: {type: string, enum: [checksums, full], description: 'How a move verifies its new replica; full reads every row again'}
