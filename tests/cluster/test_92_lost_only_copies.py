@@ -34,6 +34,8 @@ def test_a_request_names_the_file_that_took_its_disk_out_of_service(cluster):
     node = cluster.first(1, "--data", cluster.path("second"))
     current, _ = _stop_and_damage(cluster, node)
     _expect_named(node, current)
+    done = cluster.cli("--timeout", "1s", "check")  # the placement group was on that disk too
+    expect(done.returncode != 0 and str(current).encode() in done.stderr, f"{done}")
 
 
 def test_the_target_of_a_move_does_not_hide_the_damage(cluster):

@@ -286,7 +286,11 @@ std::string ReplicaTable::WhyAbsent(ShardId shard) const {
   if (damage != nullptr) {
     return "this node's replica of shard " + ToString(shard) + " is damaged: " + damage->detail();
   }
-  std::string why = "this node has no replica of the shard";
+  return "this node has no replica of the shard" + DescribeClosedDisks();
+}
+
+std::string ReplicaTable::DescribeClosedDisks() const {
+  std::string why;
   for (const store::Disk* disk : env_.resources().disks) {
     const auto closed = closed_disks_.find(disk);
     if (closed == closed_disks_.end()) continue;

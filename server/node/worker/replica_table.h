@@ -60,6 +60,7 @@ class ReplicaTable final : public HostTable, private HostOwner {
   std::shared_ptr<KvShard> FindKv(ShardId shard) const;
   std::shared_ptr<PlacementShard> FindPlacement() const;
   std::string WhyAbsent(ShardId shard) const;  // for a request that finds no open replica
+  std::string DescribeClosedDisks() const;     // empty, or clauses that each begin with "; "
   bool IsClosedByDamage(ShardId shard) const;
   void ForEach(const std::function<void(ShardReplica&)>& visit) const;
   void ForEachHost(const std::function<void(ReplicaHost&)>& visit) const;

@@ -72,6 +72,7 @@ def _shard_id(store, index):
 
 def compact(life, _rng, shard=None):
     def only_skipped(done):  # such as a replica that has just moved away
+        life.store.raise_if_disk_retired(done.stderr.decode(errors="replace"))
         return done.stdout and json.loads(done.stdout)["replicas_failed"] == 0
     flags = () if shard is None else ("--shard", str(_shard_id(life.store, shard)))
     life.store.run("-o", "json", "compact", *flags, judge=only_skipped)

@@ -176,10 +176,11 @@ class Store(Cluster):
                any(each.is_named_in(error) for each in self.damages),
                f"an error does not name the damaged file: {error}")
 
-    def raise_if_disk_retired(self):
-        """A node serves on from its other disks, so only its log tells why requests time out."""
+    def raise_if_disk_retired(self, error=""):
+        """A node serves on from its other disks, so only its log tells why requests time out, or
+        why `error` says that a disk has failed."""
         for each in self._only_copies():
-            if each.may_retire_disk and self.shape.disks > 1:
+            if (each.may_retire_disk or f"disk {each.disk} " in error) and self.shape.disks > 1:
                 if each.is_named_in(errors := self.errors_of(each.node)):
                     raise DamageReported(errors.strip()[:_SHOWN_CHARACTERS])
 

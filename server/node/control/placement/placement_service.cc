@@ -35,7 +35,9 @@ AdminResponse OnlyGet() {
 RpcResponse PlacementService::NotLeader() {
   const auto replica = node_->FindPlacement();
   if (replica) return replica->context().Refusal();
-  RpcResponse response = Refusal(Errc::kNotLeader, "this node is not in the placement group");
+  RpcResponse response =
+      Refusal(Errc::kNotLeader, "this node is not in the placement group" +
+                                    node_->control_worker().replicas().DescribeClosedDisks());
   if (link_.leader() != node_->node()) response.leader = link_.leader();
   return response;
 }
