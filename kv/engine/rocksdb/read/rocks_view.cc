@@ -4,9 +4,11 @@
 #include <rocksdb/iterator.h>
 #include <rocksdb/snapshot.h>
 #include <rocksdb/sst_file_reader.h>
+#include <rocksdb/version.h>
 
 #include <algorithm>
 #include <array>
+#include <functional>
 #include <set>
 #include <string>
 #include <utility>
@@ -73,9 +75,11 @@ class PinnedMoment {
   rocksdb::ReadOptions options() const {
     rocksdb::ReadOptions options = IteratorOptions();
     options.snapshot = snapshot_;
-    if (skipped_) {
-      options.table_filter = [this](const auto& table) { return !skipped_->contains(IdOf(table)); };
-    }
+#if ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR >= 1109  // keeps only a pointer to the function
+    if (skipped_) options.table_filter = &table_filter_;
+#else
+    if (skipped_) options.table_filter = table_filter_;
+#endif
     return options;
   }
 
@@ -83,6 +87,8 @@ class PinnedMoment {
   const std::shared_ptr<RocksDatabase> database_;
   const std::shared_ptr<const TableIds> skipped_;  // by cursors; may be null
   const rocksdb::Snapshot* const snapshot_;
+  const std::function<bool(const rocksdb::TableProperties&)> table_filter_ =
+      [this](const rocksdb::TableProperties& table) { return !skipped_->contains(IdOf(table)); };
 };
 
 // The greatest key below `key`, of those that PrefixRange::defers_values allows.
