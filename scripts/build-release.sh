@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds decreed and decree of a release once, and prints the directory that holds them. Its
 # parent holds the release's sources. Compatibility tests and benchmark baselines use this build.
-#   scripts/build-release.sh [0.1.0 | 0.2.0 | 0.3.0 | 0.4.0 | 0.5.0 | 0.6.0]   default: 0.1.0
+#   scripts/build-release.sh [0.1.0 | 0.2.0 | ... | 0.7.0]   default: 0.1.0
 # The parent is ~/.cache/decree/COMMIT. For 0.1.0, DECREE_RELEASE_DIR overrides it.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."

@@ -2,8 +2,8 @@
 
 Decree's threads and the program's exit handlers can run after `exit` has destroyed such an object.
 GCC has no warning for them, and clang's skips system headers, so this reads the compiled code. A
-function that registers a destructor may refer to no writable object except those in ALLOWED. That
-rule does not depend on how the optimizer orders instructions.
+call that registers a destructor may name no object except those in ALLOWED. Where the optimizer has
+kept an argument in a register, that holds for every writable object of the calling function.
 
 Only x86-64 machine code is checked, which leaves out the objects of link-time optimization.
 """
@@ -41,8 +41,8 @@ REGISTER_DESTRUCTOR = {"__cxa_atexit", "__cxa_thread_atexit"}
 ARRAY_DESTRUCTORS = ("__tcf_", "__cxx_global_array_dtor")
 ADVICE = """\
 Library code must have no static or thread-local object with a destructor, because it can run during
-exit. Use constexpr, a function's `static const auto* const name = new ...`, or PerThread. An object
-without a destructor is listed too if the same compiled function uses it."""
+exit. Use constexpr, a function's `static const auto* const name = new ...`, or PerThread. In optimized
+code, an object without a destructor may be listed too if the same compiled function uses it."""
 
 EM_X86_64 = b"\x3e\0"
 SHT_SYMTAB, SHT_RELA, SHT_SYMTAB_SHNDX = 2, 4, 18
@@ -67,6 +67,13 @@ class Symbol(NamedTuple):
     kind: int
     section: int  # 0: not defined in a section of this file
     span: range
+
+
+class Reference(NamedTuple):
+    """A relocation in a function."""
+    symbol: str
+    objects: list[str]  # the writable ones that it names
+    loads: bool  # its instruction loads an address, and is no call or store
 
 
 class ObjectFile:
@@ -121,25 +128,42 @@ class ObjectFile:
                 yield symbol, tables[symbol.section]
 
     def suspects(self) -> Iterator[str]:
-        """The objects that those functions use, or else the function itself."""
+        """The objects that those functions may register, or else the function itself."""
         # Names with two underscores are the compiler's, such as coverage counters.
         objects = {symbol for symbol in self.symbols
                    if self.is_writable_object(symbol) and not symbol.name.startswith("__")}
         for function, table in self.registering_functions():
             code = self.sections[function.section].offset
-            used = []
-            for at, index, addend in self.rows(table, "<Q4xIq"):
+            references = []
+            for at, index, addend in sorted(self.rows(table, "<Q4xIq")):
                 if at not in function.span:
                     continue
                 target = self.symbols[index]
-                if target in objects:
-                    used.append(target.name)
-                elif (target.kind == STT_SECTION
-                      and self.data[code + at - 2] in OPCODES_LEA_AND_LOAD):
+                loads = self.data[code + at - 2] in OPCODES_LEA_AND_LOAD
+                named = [target.name] if target in objects else []
+                if target.kind == STT_SECTION and loads:
                     # A file-local object. These instructions end 4 bytes after the relocation.
-                    used += [each.name for each in objects
+                    named = [each.name for each in objects
                              if each.section == target.section and addend + 4 in each.span]
-            yield from used or [function.name]
+                references.append(Reference(target.name, named, loads))
+            yield from registered_objects(references) or [function.name]
+
+
+def registered_objects(references: list[Reference]) -> list[str]:
+    """The object of each registering call, if all of them load their three arguments right before.
+    Otherwise, every object that the function refers to."""
+    used = [name for reference in references for name in reference.objects]
+    registered = []
+    for index, reference in enumerate(references):
+        if reference.symbol not in REGISTER_DESTRUCTOR:
+            continue
+        arguments = references[max(0, index - 3):index]
+        named = [name for argument in arguments for name in argument.objects]
+        if (sum(argument.loads for argument in arguments) < 3 or len(named) != 1
+                or all(argument.symbol != "__dso_handle" for argument in arguments)):
+            return used
+        registered += named
+    return registered or used
 
 
 def refused_objects(path: Path) -> list[str]:

@@ -1,12 +1,12 @@
 # Shared by the scripts of this folder: numbered phases with expected and real time.
 # shellcheck shell=bash
 
-# The releases that this tree must stay compatible with, oldest first, and their commits.
+# The releases whose data this tree must open, oldest first, and their commits.
 # shellcheck disable=SC2034
-releases=(0.1.0 0.2.0 0.3.0 0.4.0 0.5.0 0.6.0)
+releases=(0.1.0 0.2.0 0.3.0 0.4.0 0.5.0 0.6.0 0.7.0)
 # shellcheck disable=SC2034
 declare -A release_commits=([0.1.0]=ae61a56 [0.2.0]=01cc902 [0.3.0]=ecbd70d [0.4.0]=ee4838d0
-  [0.5.0]=37c53506 [0.6.0]=c52d3bd7)
+  [0.5.0]=37c53506 [0.6.0]=c52d3bd7 [0.7.0]=e03f2a0e)
 # Shared by all checkouts: builds of the releases, and results of the linters.
 # shellcheck disable=SC2034
 cache_directory=${XDG_CACHE_HOME:-~/.cache}/decree

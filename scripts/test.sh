@@ -3,8 +3,9 @@
 #   scripts/test.sh               unit tests, simulator seeds and real-process tests, in build/
 #   scripts/test.sh -R store      the tests whose names match; builds only what they need
 #   scripts/test.sh -L ci         the slower tests that .ci/run adds; builds every target
-#   scripts/test.sh --compat      upgrades, stored data and programs of the releases
+#   scripts/test.sh --compat      the rolling upgrade from the previous release, and its programs
 #   scripts/test.sh --packaging   installation, Debian packages, FetchContent, public headers
+#   scripts/test.sh --debug       the programs, built with -DCMAKE_BUILD_TYPE=Debug
 #   scripts/test.sh --sanitizers  the fuzzers, and a share of the tests under the sanitizers
 #                                 (--asan-share and --tsan-share are its two halves)
 #   scripts/test.sh --release     every test of the release build at full length, and 300 seeds
@@ -19,13 +20,13 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 source scripts/lib.sh
 
-declare -A phases=([quick]=4 [compat]=14 [packaging]=3 [sanitizers]=6 [asan-share]=4 [tsan-share]=3
-  [release]=4 [asan]=4 [tsan]=3 [clang]=3 [long]=23 [selected]=3)
+declare -A phases=([quick]=4 [compat]=4 [packaging]=3 [sanitizers]=6 [asan-share]=4 [tsan-share]=3
+  [release]=4 [asan]=4 [tsan]=3 [clang]=3 [long]=13 [selected]=3 [debug]=3)
 mode=quick
 case "${1:-}" in
-  -h | --help) sed -n '2,17s/^# \{0,1\}//p' "$0"; exit 0 ;;
+  -h | --help) sed -n '2,18s/^# \{0,1\}//p' "$0"; exit 0 ;;
   --compat | --packaging | --sanitizers | --asan-share | --tsan-share | --release | --asan | \
-    --tsan | --clang | --long)
+    --tsan | --clang | --debug | --long)
     mode=${1#--}; shift ;;
   *) [[ ! " $* " =~ \ (-R|--tests-regex)\  ]] || mode=selected ;;
 esac
@@ -94,14 +95,13 @@ build_selected() {
   ((${#targets[@]} == 0)) || configure_and_build release build "${targets[@]}"
 }
 
+# The data of earlier releases is recorded, and needs none of their programs.
 stage_compat() {
-  local release
-  for release in "${releases[@]}"; do
-    step "build of release $release" "6 min the first time" scripts/build-release.sh "$release"
-    DECREE_RELEASE=$release DECREE_RELEASE_BUILD=$(scripts/build-release.sh "$release") \
-      step "compatibility with $release" "2 min" \
-      python3 -B tests/cluster/run.py --build build --directory tests/compat "$@"
-  done
+  local release=${releases[-1]}
+  step "build of release $release" "6 min the first time" scripts/build-release.sh "$release"
+  DECREE_RELEASE_BUILD=$(scripts/build-release.sh "$release") \
+    step "compatibility with $release" "4 min" \
+    python3 -B tests/cluster/run.py --build build --directory tests/compat "$@"
 }
 
 # The shares leave out what only repeats the release build's tests; --asan and --tsan run it.
@@ -175,6 +175,13 @@ case $mode in
   asan | tsan | asan-share | tsan-share)
     packages --quick --sanitizers
     "stage_$mode" "$@"
+    ;;
+  debug)  # Without inlining, it links other symbols and runs other static initializers.
+    packages --release
+    step "debug build" "4 min the first time" \
+      configure_and_build dev build-debug -DDECREE_UNITY=ON decreed decree
+    step "a node of that build" "10 s" \
+      python3 -B tests/cluster/run.py --build build-debug -k acknowledged_writes_survive_kill "$@"
     ;;
   clang)
     packages --tests

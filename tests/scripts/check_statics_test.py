@@ -62,6 +62,12 @@ class CheckStaticsTest(unittest.TestCase):
             with self.subTest(flags):
                 self.assertEqual(self.refused_in(ALL, flags), set(REFUSED))
 
+    def test_accepts_an_object_that_is_only_initialized_beside_an_allowed_one(self) -> None:
+        code = "#include <iostream>\nint Compute();\nint plain = Compute();\n"
+        self.assertEqual(self.refused_in(code, "-O0 -g"), set())
+        refused = "struct Owner { ~Owner(); };\nOwner global;"
+        self.assertEqual(self.refused_in(code + refused, "-O0"), {"global"})
+
     def test_accepts_instrumented_code(self) -> None:
         for flags in ("-flto", "--coverage", "-fsanitize=address,undefined", "-fsanitize=thread"):
             with self.subTest(flags):
