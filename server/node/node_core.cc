@@ -107,11 +107,7 @@ void NodeCore::OnClaimed(ClusterId by) {
 
 void NodeCore::OnLinkDown(NodeId node) { impl_->WakeSleepersOf(node); }
 
-Router& NodeCore::router(std::size_t worker) {
-  Worker& owner = *impl_->workers[worker];
-  owner.router().OfferFormatLevel(owner.format_level());
-  return owner.router();
-}
+Router& NodeCore::router(std::size_t worker) { return impl_->workers[worker]->router(); }
 
 std::uint64_t NodeCore::Operate(std::size_t worker, Operation&& operation, OperationCallback done) {
   return router(worker).Start(std::move(operation), std::move(done));

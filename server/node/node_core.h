@@ -87,7 +87,7 @@ class NodeCore final : public NodeDoor {
 
   NodeId id() const override;  // 0 before it is known
   ClusterId cluster() const override;
-  FormatLevel format_level() const override;
+  FormatLevel format_level() const;
   bool ready() const override;  // serving and not stopping, even if AwaitsRestore. Any thread.
   // Any thread; the answer runs on worker 0.
   void CheckStrictReadiness(ReadinessScope scope,

@@ -67,7 +67,6 @@ class FakeDoor : public NodeDoor {
   void Figures(std::function<void(const node::NodeFigures&)> done) override { done(figures); }
   NodeId id() const override { return node; }
   ClusterId cluster() const override { return ClusterId{cluster_id}; }
-  FormatLevel format_level() const override { return level; }
   bool ready() const override { return is_ready; }
   bool AwaitsRestore() const override { return awaits_restore; }
   std::uint64_t Operate(std::size_t worker, Operation&& operation,

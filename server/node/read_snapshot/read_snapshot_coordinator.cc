@@ -141,7 +141,6 @@ void ReadSnapshotCoordinator::Answer(std::uint64_t call, const Result<ReadSnapsh
   if (waiter == waiters_.end()) {
     if (!snapshot) return;
     const auto unwanted = std::make_shared<const ReadSnapshotId>(*snapshot);
-    worker_.router().OfferFormatLevel(worker_.format_level());
     worker_.router().Start(ReleaseSnapshotOperation(unwanted), nullptr);
     return;
   }
