@@ -5,7 +5,7 @@ import shutil
 from pathlib import Path
 
 MANUAL = Path("share/doc/decree")
-AT_THE_TOP = (Path("README.md"), Path("CHANGELOG.md"), Path("LICENSE"))
+AT_THE_TOP = (Path("README.md"), Path("CHANGELOG.md"), Path("OLD-RELEASES.md"), Path("LICENSE"))
 # Code is matched first, so that what only looks like a link there stays as it is.
 CODE_OR_LINK = re.compile(r"```.*?```|`[^`]*`|\]\((?P<path>[^)#:\s]+)(?=[)#])", re.DOTALL)
 

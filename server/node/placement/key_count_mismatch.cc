@@ -60,7 +60,7 @@ std::optional<KeyCountMismatch> FindKeyCountMismatch(const CheckedShard& checked
   if (numbers.empty()) return std::nullopt;
   return KeyCountMismatch{
       std::string(kKeyCountMismatch) + numbers,
-      AdviseRecovery(checked.replicas) + "; see \"Missing keys\" in docs/backup-and-recovery.md"};
+      AdviseRecovery(checked.replicas) + "; see \"Missing keys\" in OLD-RELEASES.md"};
 }
 
 }  // namespace decree::node
