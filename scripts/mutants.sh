@@ -125,8 +125,8 @@ declare -A tests=(
 run_tests() {
   configure_and_build bugs build-bugs decree-sim decreed decree sim_test rebalance_test \
     consensus_test store_test node_test cli_test embedding_test backup_test txn-check >&2
-  DECREE_RELEASE_BUILD=$(scripts/build-release.sh 0.2.0)
-  export DECREE_RELEASE=0.2.0 DECREE_RELEASE_BUILD
+  DECREE_RELEASE_BUILD=$(scripts/build-release.sh "${releases[-1]}")
+  export DECREE_RELEASE_BUILD
   local bug command status=0
   for bug in $({ build-bugs/decree-sim --bugs | awk '$2 == "test" {print $1}'
                  printf '%s\n' "${!tests[@]}"; } | sort -u); do

@@ -1,7 +1,4 @@
-"""A released build that scripts/build-release.sh makes, and data to check against it.
-
-scripts/test.sh --compat runs these tests once for each release.
-"""
+"""The previous release, as scripts/build-release.sh makes it, and data to check against it."""
 import os
 import random
 from pathlib import Path
@@ -9,10 +6,8 @@ from pathlib import Path
 from harness import expect
 from load import kv
 
-VERSION = os.environ.get("DECREE_RELEASE", "0.1.0")
-# The newest format level of the release.
-LEVEL = {"0.1.0": 1, "0.2.0": 2, "0.3.0": 3, "0.4.0": 4, "0.5.0": 5, "0.6.0": 6}[VERSION]
-CURRENT_LEVEL = 7
+LEVEL = 7  # the newest format level of the release
+CURRENT_LEVEL = 8
 BUILD = Path(os.environ["DECREE_RELEASE_BUILD"])
 SOURCE = BUILD.parent
 DAEMON = str(BUILD / "decreed")

@@ -29,11 +29,11 @@ def test_finalizing_under_load_shuts_the_release_out(cluster):
         for node in (first, second, third):
             done = cluster.cli("--timeout", "20s", "upgrade", "finalize")
             expect(done.returncode == 1, f"finalized with a node of the release: {done}")
-            expect(release.LEVEL == 1 or _level(first) == release.LEVEL, "the level rose early")
+            expect(_level(first) == release.LEVEL, "the level rose early")
             _restart_with(node, current)
             cluster.wait_healthy()
         wait_until("the status says that finalizing is due",
-                   lambda: b"decree upgrade finalize" in run_cli(cluster, "status"), 30)
+                   lambda: first.get_json("/v1/admin/cluster")["upgrade_due"], 30)
         for words in (f"from {release.LEVEL} to {CURRENT_LEVEL}", f"already {CURRENT_LEVEL}"):
             said = run_cli(cluster, "upgrade", "finalize").decode()
             expect(words in said, f"expected '{words}': {said}")
@@ -67,7 +67,6 @@ def test_the_release_joins_and_reopens_a_cluster_founded_at_its_level(cluster):
     cluster.join()
     cluster.wait_healthy()
     expect(_level(first) == release.LEVEL, "the cluster is not at the level of the release")
-    first.flags = []  # Release 0.1.0 has no --format-level.
     sample.expect_unchanged(_restart_with(first, release.DAEMON))
     cluster.wait_healthy()
     cluster.expect_equal_replicas()

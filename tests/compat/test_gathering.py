@@ -12,7 +12,7 @@ def _form(cluster, released):
         node.await_ports()
     cluster.wait_healthy()
     status = nodes[1].get_json("/v1/admin/cluster")
-    expect(status["nodes_total"] == 3 and status.get("format_level", 1) == release.LEVEL, status)
+    expect(status["nodes_total"] == 3 and status["format_level"] == release.LEVEL, status)
     release.run_cli(cluster, "put", "k", "v")
     cluster.expect_equal_replicas()
 

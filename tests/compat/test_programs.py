@@ -7,7 +7,7 @@ import tomllib
 from pathlib import Path
 
 import release
-from harness import Skipped, expect
+from harness import expect
 from release import run_cli
 
 
@@ -79,14 +79,10 @@ def test_the_released_examples_against_new_headers(cluster):
 
 
 def test_programs_linked_to_the_released_libraries_run_with_the_new_ones(cluster):
-    if release.VERSION == "0.1.0":
-        raise Skipped("release 0.1.0 has no shared library")
     includes = [f"-I{release.SOURCE / part}/include" for part in ("kv", "client", "server")]
     uri = f"decree://127.0.0.1:{cluster.first(4).rpc}/?timeout=30s"
     for compiler, example, library in (
             (["c++", "-std=c++20"], "use_client.cc", "client/libdecree_client.so.0.1"),
-            (["c++", "-std=c++20"], Path(__file__).resolve().parent / "released_watch.cc",
-             "client/libdecree_client.so.0.1"),
             (["cc"], "c/accounts.c", "server/c_api/libdecree.so.1")):
         old, new = release.BUILD / library, Path(cluster.build) / library
         symbols = [set(_run("nm", "-Dj", "--defined-only", path).split()) for path in (old, new)]
@@ -99,14 +95,14 @@ def test_programs_linked_to_the_released_libraries_run_with_the_new_ones(cluster
 
 
 def _commands(help_text):
-    if release.VERSION == "0.1.0":
-        return re.findall(r"(?m)^  (\w[\w-]*)", help_text.partition("Subcommands:")[2])
     return re.findall(r"(?m)^  ([a-z][\w-]*)  +[A-Z]", help_text)
 
 
 def _expect_flags_kept(old, new, *command):
     before, after = (_run(program, *command, "--help") for program in (old, new))
     flags = [set(re.findall(r"(?m)^ +(?:-\w, ?)?(--[\w-]+)", text)) for text in (before, after)]
+    if command == ("shard", "split"):
+        flags[0].remove("--force")  # as the changelog says
     expect(flags[0] and flags[0] <= flags[1], f"{command} lost {flags[0] - flags[1]}")
     names = _commands(before)
     expect(names or command or old == release.DAEMON, f"no command found in {before}")
@@ -141,7 +137,6 @@ def _fields(value, path):
 
 def _interface(node):
     """The routes, schemas and metric names. Other tests hold OpenAPI to the real answers."""
-    # tests/openapi compares the lists of values.
     ignored = (".description", ".summary", ".enum", ".x-extensible-enum")
     names = {name for name in _fields(node.get_json("/openapi.json"), "")
              if not name.endswith(ignored)}
@@ -154,14 +149,5 @@ def test_no_route_field_or_metric_is_removed(cluster):
     old = cluster.first(1)
     for node in (new, old):
         run_cli(cluster, "put", "a", "1", node=node)
-    # The page that is served at /ui/ is described under its other name, because linters reject a
-    # trailing slash. Generators made the two optional fields with a default required.
-    expect(new.call("GET", "/ui/").body == new.call("GET", "/ui/index.html").body, "/ui/ differs")
-    released = {re.sub(r"^\.paths\./ui/(?=\.|$)", ".paths./ui/index.html", name)
-                for name in _interface(old)}
-    released -= {".components.schemas.BatchOp.properties.if_absent.default",
-                 ".components.schemas.NewToken.properties.prefix.default"}
-    # The type of an error's code is now in the schema ErrorCode.
-    released = {name for name in released if not name.endswith(".properties.code.type")}
-    lost = released - _interface(new)
+    lost = _interface(old) - _interface(new)
     expect(not lost, f"removed: {sorted(lost)}")

@@ -11,7 +11,7 @@ from unittest import mock
 
 import release
 from credentials import with_tokens
-from harness import Skipped, expect, wait_until
+from harness import expect, wait_until
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "python"))
 from clients import ROOT, connect, decree, equal, keys, raises  # noqa: E402  (needs that path)
@@ -53,7 +53,6 @@ def test_it_does_not_fail_over_to_another_cluster(cluster):
         for node in (own, other):
             node.get_json("/v1/admin/cluster", 60)
         with connect(own, other) as db, connect(other) as stranger, \
-                mock.patch("decree._identity._STATUS", "/v1/admin/cluster?timeout=60s"), \
                 mock.patch("decree._delivery._FIRST_ATTEMPT_S", 60):
             db.put("k", "v")
             own.kill()
@@ -88,8 +87,7 @@ def test_writes_count_once_through_a_rolling_upgrade(cluster):
         goal = len(sums) + 6
         wait_until("writes go on", lambda: len(sums) >= goal or writer.done())
 
-    with proxy(handle) as lossy, connect(lossy) as db, ThreadPoolExecutor() as pool, \
-            mock.patch("decree._sessions._UNSUPPORTED_S", 0.2):
+    with proxy(handle) as lossy, connect(lossy) as db, ThreadPoolExecutor() as pool:
         writer = pool.submit(add)
         try:
             for node in nodes:
@@ -108,8 +106,6 @@ def test_writes_count_once_through_a_rolling_upgrade(cluster):
 
 
 def _python():
-    if release.LEVEL < 4:
-        raise Skipped(f"release {release.VERSION} has no Python package")
     return shutil.which("python3", path="/usr/bin") or sys.executable  # It has Debian's httpx.
 
 
@@ -126,25 +122,12 @@ def test_the_released_package_passes_its_tests_with_new_nodes(cluster):
     _run_python_tests(cluster, release.SOURCE, "--modules", "calls", "faults", "transact")
 
 
-# The mock nodes of 0.4.0 take every POST for the write under test. A real node of that release
-# answers a request for a session with 404.
-_MOCKS_WITHOUT_SESSIONS = """
-def proxy(handle, scripted=proxy):
-    return scripted(lambda request: request.respond(404, b"")
-                    if request.path.startswith("/v1/sessions") else handle(request))
-"""
-
-
 def test_the_new_package_passes_the_released_tests(cluster):
-    _python()
     root = Path(cluster.path("release"))
     shutil.copytree(release.SOURCE, root, ignore=shutil.ignore_patterns("build", "testdata"))
     shutil.rmtree(root / "client/python")
     shutil.copytree(ROOT / "client/python", root / "client/python")
     shutil.copy(ROOT / "CMakeLists.txt", root)  # A test compares the package's version with it.
-    if release.LEVEL == 4:
-        with (root / "tests/recipes/mock_proxy.py").open("a") as mocks:
-            mocks.write(_MOCKS_WITHOUT_SESSIONS)
     for module in root.glob("tests/python/test_*.py"):
         text = module.read_text()
         private = [test.name for test in ast.parse(text).body

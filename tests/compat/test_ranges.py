@@ -3,7 +3,7 @@ from typing import Any
 
 import release
 from batches import op, results
-from harness import Skipped, wait_until
+from harness import wait_until
 from range_checks import check_of, expect_status
 
 
@@ -16,8 +16,6 @@ def _expect_checked(cluster: Any, check: dict[str, str]) -> None:
 
 
 def test_a_released_range_token_works_throughout_an_upgrade(cluster: Any) -> None:
-    if release.LEVEL < 4:
-        raise Skipped(f"release {release.VERSION} has no range checks")
     release.start_nodes_with(cluster, release.DAEMON)
     nodes = cluster.of(3, 2)
     nodes[0].set(rebalance="off")

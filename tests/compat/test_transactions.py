@@ -1,25 +1,12 @@
-"""Transactions wait for format level 2, and the released CLI keeps working beside them."""
+"""Transactions run in a partly upgraded cluster, and the released CLI works beside them."""
 import concurrent.futures
 import json
 import threading
 
 import release
-from batches import KEYS, batch, op, puts, results, scan
+from batches import KEYS, op, puts, results, scan
 from harness import expect, wait_until
 from release import run_cli
-
-
-def _expect_refused(cluster, old, new, leader):
-    results(new, puts("1", ["{t}a", "{t}b"]))
-    for ops in (puts("1"), [op("get", "{t}a")], [op("add", "{t}a", delta=1)],
-                [op("touch", "{t}a", ttl="1h")]):
-        answer = batch(new, ops)
-        expect(answer.status == 422 and "decree upgrade finalize" in answer.json()["detail"],
-               f"leader {leader.number}, {ops}: {answer}")
-        run_cli(cluster, "batch", "-", stdin=json.dumps(ops).encode(), status=1)
-    expect(batch(old, puts("1")).status == 422, "the old node accepted several shards")
-    expect(scan(new, "count=true") == {"count": 2}, "a refused batch wrote keys")
-    expect(run_cli(cluster, "del", "--prefix", "{t}") == b"2\n", "the delete by prefix")
 
 
 def _expect_executed(cluster):
@@ -31,7 +18,7 @@ def _expect_executed(cluster):
         expect(values == ["3"] * len(KEYS), f"node {node.number} returned {values}")
 
 
-def test_a_mixed_cluster_runs_transactions_only_from_level_2_on(cluster):
+def test_a_mixed_cluster_runs_transactions(cluster):
     release.start_nodes_with(cluster, release.DAEMON)
     old, *upgraded = cluster.of(3, 8)
     for node in upgraded:
@@ -47,10 +34,7 @@ def test_a_mixed_cluster_runs_transactions_only_from_level_2_on(cluster):
             return not others
         old.set(rebalance="off")
         wait_until(f"node {leader.number} leads every shard", leads_all, 60)
-        if release.LEVEL == 1:
-            _expect_refused(cluster, old, upgraded[0], leader)
-        else:
-            _expect_executed(cluster)
+        _expect_executed(cluster)
     cluster.expect_equal_replicas()
 
 

@@ -31,7 +31,7 @@ class FormatLevelTest : public ::testing::Test {
   }
   Status AwaitStart(WorldNode& node) {
     EXPECT_TRUE(world_.clock().RunUntil([&] { return node.started.has_value(); }, 20s));
-    return node.started.value_or(Errc::kTimeout);
+    return node.started.value_or(Errc::kUnavailable);
   }
   Status RestartAs(FormatLevel release, WorldNode& node) {
     node.config.newest_format_level = release;
