@@ -41,8 +41,8 @@ REGISTER_DESTRUCTOR = {"__cxa_atexit", "__cxa_thread_atexit"}
 ARRAY_DESTRUCTORS = ("__tcf_", "__cxx_global_array_dtor")
 ADVICE = """\
 Library code must have no static or thread-local object with a destructor, because it can run during
-exit. Use constexpr, a function's `static const auto* const name = new ...`, or PerThread. In optimized
-code, an object without a destructor may be listed too if the same function uses it."""
+exit. Use constexpr, a function's `static const auto* const name = new ...`, or PerThread. In
+optimized code, an object without a destructor may be listed if the same function uses it."""
 
 EM_X86_64 = b"\x3e\0"
 SHT_SYMTAB, SHT_RELA, SHT_SYMTAB_SHNDX = 2, 4, 18

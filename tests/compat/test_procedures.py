@@ -36,9 +36,7 @@ def _upgrade(node):
 
 def test_a_rolling_upgrade_stays_strictly_serializable(cluster):
     nodes = _released_cluster(cluster, release.LEVEL)
-
-    def addresses():
-        return [(node.host, node.http) for node in nodes]
+    addresses = [(node.host, node.http) for node in nodes]
 
     def await_progress():
         goal = bank.committed() + 100
@@ -79,7 +77,7 @@ def test_an_unfinalized_cluster_cannot_roll_but_can_be_stopped(cluster):
         _upgrade(each).spawn()
     for each in nodes:
         sample.expect_unchanged(each.await_ports())
-    wait_until("the placement group follows", lambda: _status(node)["format_level"] == release.LEVEL)
+    wait_until("placement follows", lambda: _status(node)["format_level"] == release.LEVEL)
     cluster.wait_healthy()
     cluster.expect_equal_replicas()
     expect(run_cli(cluster, "get", "once", program=release.CLI).strip() == b"1", "old CLI failed")
