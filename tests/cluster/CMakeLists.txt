@@ -12,6 +12,7 @@ endfunction()
 
 if(TARGET decreed AND TARGET decree)
   decree_program(decree-drop-rows COLD drop_rows.cc DEPS decree_rocks)
+  decree_program(decree-dump-rows COLD dump_rows.cc DEPS decree_rocks)
   if(DECREE_SANITIZE)
     decree_cluster_test(cluster_test run.py --group plain -j 2)
   else()
