@@ -175,6 +175,10 @@ const CommandBatchView* DecodedPayload::batch() const {
 
 const std::optional<PayloadHeader>& DecodedPayload::header() const { return parts_->header; }
 
+std::uint8_t DecodedPayload::format() const {
+  return parts_->header ? static_cast<std::uint8_t>(parts_->payload->front()) : kPlainPayloadFormat;
+}
+
 bool DecodedPayload::Holds(CommandKind kind) const {
   const auto is_of_kind = [kind](const CommandView& command) { return command.kind == kind; };
   return parts_->has_batch && std::ranges::any_of(parts_->batch.commands, is_of_kind);

@@ -18,15 +18,9 @@
 #include "kv/api/range_check.h"
 #include "kv/base/ids.h"
 #include "kv/base/shard_range.h"
+#include "kv/upgrade/payload_formats.h"
 
 namespace decree {
-
-inline constexpr std::uint8_t kPlainPayloadFormat = 3;  // format level 1: only the batch
-inline constexpr std::uint8_t kPayloadFormat = 4;       // a PayloadHeader, then the batch
-inline constexpr std::uint8_t kHashedPayloadFormat = 5;  // level 3: as 4, with `hashed` set
-inline constexpr std::uint8_t kRootDepthPayloadFormat = 6;  // level 4: as 5, with `root_depth`
-inline constexpr std::uint8_t kLevel5PayloadFormat = 7;     // as 5 or 6, with `level_5`, `ranges`
-inline constexpr std::uint8_t kLevel6PayloadFormat = 8;     // as 7, with `level_6`
 
 // What applying a write needs to know of the row under its key.
 struct RowHead {
@@ -74,6 +68,9 @@ struct PayloadHeader {
   // only with `level_5`.
   std::vector<std::optional<RangeHint>> ranges = {};
   WatchStamp watch = {};  // likewise, after the ranges
+
+  // Selects the only format that this release writes.
+  void UseNewestFormat() { hashed = level_5 = level_6 = true; }
   DECREE_FIELDS(purge_limit, heads_as_of, heads, clock_offset_ms, root_depth)
 };
 
@@ -141,6 +138,7 @@ class DecodedPayload {
   Status CheckFormat() const;                          // fails as DecodePayload does
   const CommandBatchView* batch() const;               // null: no batch, or an unknown format
   const std::optional<PayloadHeader>& header() const;  // as DecodePayloadHeader returns it
+  std::uint8_t format() const;                         // the plain one if there is no header
   bool Holds(CommandKind kind) const;
 
  private:

@@ -493,6 +493,34 @@
       "the placement leader does not learn that other nodes schedule backups")                    \
   BUG(SALVAGE_WITHOUT_CONSENT, "test", "server/node/control/recovery/salvage.cc",                 \
       "a dry run gives up the damaged shards of a single node")                                   \
+  BUG(OLD_SLOT_PURGES_NOTHING, "test", "kv/state/kv_apply.h",                                     \
+      "a slot without a header removes no expired keys")                                          \
+  BUG(OLD_SLOT_BEGINS_HASH, "test", "kv/upgrade/shard_rules.h",                                   \
+      "a slot of level 1 or 2 begins the apply hash")                                             \
+  BUG(OLD_SLOT_OPENS_NO_SESSION, "test", "kv/upgrade/shard_rules.h",                              \
+      "a slot of level 5 opens no implicit session")                                              \
+  BUG(OLD_SLOT_SPILLS_SESSIONS, "test", "kv/upgrade/shard_rules.h",                               \
+      "a slot of level 5 spills the sessions that it evicts")                                     \
+  BUG(OLD_CLAIM_RENEWED, "test", "kv/upgrade/shard_rules.h",                                      \
+      "a repeat renews its claim below level 3")                                                  \
+  BUG(OLD_EVENT_HAS_EXPIRY, "test", "kv/upgrade/shard_rules.h",                                   \
+      "an event records its expiry below level 3")                                                \
+  BUG(OLD_SHARD_HIDES_FOREIGN_ROWS, "test", "kv/upgrade/shard_rules.h",                           \
+      "a shard of level 3 neither sweeps nor expires its foreign keys")                           \
+  BUG(OLD_SKIP_ENDS_HISTORY, "test", "kv/upgrade/shard_rules.h",                                  \
+      "a restore ends the history below level 4")                                                 \
+  BUG(OLD_QUOTAS_SCALED, "test", "kv/upgrade/shard_rules.h",                                      \
+      "quotas grow with the hash range below level 4")                                            \
+  BUG(OLD_JOIN_REFUSED, "test", "kv/upgrade/placement_rules.h",                                   \
+      "a join of release 0.1.0 is refused when it is replayed")                                   \
+  BUG(RAISE_KEEPS_FULL_VERIFY, "test", "kv/upgrade/placement_rules.h",                            \
+      "a cluster that is raised from level 1 or 2 still verifies moves in full")                  \
+  BUG(OLD_DRAIN_ENDS_MAINTENANCE, "test", "kv/upgrade/placement_rules.h",                         \
+      "a drain ends a maintenance below level 5")                                                 \
+  BUG(OLD_DRAIN_ALLOWS_MAINTENANCE, "test", "kv/upgrade/placement_rules.h",                       \
+      "a maintenance begins during a drain below level 5")                                        \
+  BUG(OLD_HIGH_MARK_NOT_STORED, "test", "kv/upgrade/placement_rules.h",                           \
+      "a change of follower_reads at level 5 does not store the high mark")                       \
   BUG(SECOND_MOVE_TAKEN, "placement", "rebalance/placement/placement_moves.cc",                   \
       "a second move of a shard is taken beside the one that runs")                               \
   BUG(PLACEMENT_STAYS_AT_THREE, "test", "rebalance/placement/placement.cc",                       \

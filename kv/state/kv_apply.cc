@@ -36,6 +36,7 @@ Result<AppliedSlot> KvApply::ApplyDecree(const consensus::ChosenDecree& chosen) 
     const DecodedPayload payload(chosen.decree.payload);
     if (const Status known = payload.CheckFormat(); !known) return known.error();
     if (payload.batch()) {
+      rules_ = upgrade::RulesOfSlot(payload.format());
       const Status done = ApplyCommands(*payload.batch(), payload.header(), &applied);
       if (!done) return done.error();
     }
@@ -67,7 +68,7 @@ void KvApply::ApplyMembership(const consensus::ChosenDecree& chosen) {
 }
 
 // A sweep that is under way ends here, and compaction removes what it has left.
-void KvApply::EnterLevel4(Depth root_depth) {
+void KvApply::BeginLimits(Depth root_depth) {
   if (facts_.split.sweep_from) SOMETIMES(sweep_ended_by_the_upgrade);
   if (DECREE_BUG(UPGRADE_FORGETS_SWEEP)) facts_.split.sweep_from.reset();
   facts_.limits = {.root_depth = root_depth};
@@ -122,14 +123,12 @@ Status KvApply::ApplyCommands(const CommandBatchView& batch,
   // The hints of later slots are no older than those of this one.
   heads_.BeginSlot(slot_, header ? header->heads_as_of : slot_.Prev());
   hints_ = header && heads_.KnowsChangesAfter(header->heads_as_of) ? Hints(header->heads) : Hints();
-  level_5_ = header && header->level_5;
-  level_6_ = header && header->level_6;
   range_hints_.clear();
   VisitRanges(batch, header, [this](const BatchOpView& op, const RangeHint* hint) {
     if (hint != nullptr) range_hints_.emplace(op.value.data(), hint);
   });
   facts_.time_ms = std::max(facts_.time_ms, batch.time_ms);
-  if (header && header->hashed && !facts_.apply_hash) {
+  if (rules_.begins_apply_hash && !facts_.apply_hash) {
     facts_.apply_hash = slot_.value;
     unhashed_writes_ = rows_.writes().size();
   }
@@ -139,7 +138,7 @@ Status KvApply::ApplyCommands(const CommandBatchView& batch,
     if (!DECREE_BUG(CLOCK_OFFSET_NOT_STORED))
       rows_.Write(ClockOffsetRow(facts_.clock_offset_ms).view());
   }
-  if (header && *header->root_depth && !facts_.limits) EnterLevel4(**header->root_depth);
+  if (header && *header->root_depth && !facts_.limits) BeginLimits(**header->root_depth);
   tables_.UpdateQuotas(facts_);
   history_.BeginBatch(facts_.time_ms, header ? header->watch : WatchStamp());
   if (const Status purged = PurgeExpired(PurgeLimit(header)); !purged) return purged;
@@ -240,8 +239,8 @@ Result<CommandResult> KvApply::Execute(const CommandView& command, AppliedSlot* 
     return FailedResult(limits.error().code(), limits.error().detail());
   }
   if (!command.once) return Run(command, applied);
-  // From level 3 a claim decides its batch's home, so it must last as long as an answer there.
-  const bool renews = command.kind == CommandKind::kClaim && facts_.apply_hash.has_value();
+  const bool renews =
+      command.kind == CommandKind::kClaim && upgrade::RenewsClaims(facts_.apply_hash.has_value());
   Result<std::optional<CommandResult>> known =
       answers_.Admit(*command.once, facts_.time_ms, rows_, renews);
   if (!known) return known.error();
@@ -274,7 +273,8 @@ Result<CommandResult> KvApply::Run(const CommandView& command, AppliedSlot* appl
   }
   if (command.kind == CommandKind::kSkip) {
     facts_.last_version = std::max(facts_.last_version, command.condition.version);
-    if (facts_.limits && !DECREE_BUG(HISTORY_SURVIVES_A_RESTORE)) {  // format level 4
+    if (upgrade::SkipEndsHistory(facts_.limits.has_value()) &&
+        !DECREE_BUG(HISTORY_SURVIVES_A_RESTORE)) {
       const WallMs wall_ms = command.condition.version / kVersionsPerMs;
       history_.Invalidate(facts_.time_ms, AddMs(wall_ms, facts_.clock_offset_ms));
     }
@@ -397,11 +397,9 @@ void KvApply::Expired(std::string_view key) {
   RecordEvent(++facts_.last_version, KeyEventKind::kDelete, key, {}, {.expired = true});
 }
 
-// The apply hash begins with the first slot at format level 3. Before it, the row must be the one
-// that a released node writes.
 void KvApply::RecordEvent(std::uint64_t version, KeyEventKind kind, std::string_view key,
                           std::string_view value, EventExpiry expiry) {
-  if (!facts_.apply_hash) expiry = {};
+  if (!upgrade::RecordsExpiryInEvents(facts_.apply_hash.has_value())) expiry = {};
   history_.Add(version, {facts_.time_ms, kind, key, value, expiry}, rows_);
 }
 

@@ -13,6 +13,7 @@
 
 #include "consensus/decree.h"
 #include "kv/api/command.h"
+#include "kv/base/bug.h"
 #include "kv/engine/row_writer.h"
 #include "kv/state/earliest_expiry.h"
 #include "kv/state/history.h"
@@ -23,10 +24,12 @@
 #include "kv/state/shard_tables.h"
 #include "kv/state/state_machine.h"
 #include "kv/txn/shard_state.h"
+#include "kv/upgrade/shard_rules.h"
 
 namespace decree::store {
 
 inline std::size_t PurgeLimit(const std::optional<PayloadHeader>& header) {
+  if (!header && DECREE_BUG(OLD_SLOT_PURGES_NOTHING)) return 0;
   return header ? std::min<std::size_t>(header->purge_limit, kPurgedKeysPerSlot)
                 : kPurgedKeysPerSlot;
 }
@@ -69,7 +72,7 @@ class KvApply final : private txn::KeyStore {
   Result<CommandResult> Run(const CommandView& command, AppliedSlot* applied);
   Result<CommandResult> Mutate(const CommandView& command);
   void ApplyMembership(const consensus::ChosenDecree& chosen);
-  void EnterLevel4(Depth root_depth);
+  void BeginLimits(Depth root_depth);
   CommandResult ApplyRecount(const CommandView& command);
   Result<CommandResult> Sweep(const CommandView& command);
   Result<Current> Load(const KeyAccess& access, std::size_t index) const override;
@@ -85,7 +88,8 @@ class KvApply final : private txn::KeyStore {
   void RecordEvent(std::uint64_t version, KeyEventKind kind, std::string_view key,
                    std::string_view value, EventExpiry expiry);
   ApplyMoment Now() const {
-    return {slot_, facts_.time_ms, facts_.clock_offset_ms, level_5_, level_6_};
+    return {slot_, facts_.time_ms, facts_.clock_offset_ms, rules_.opens_implicit_sessions,
+            rules_.spills_sessions};
   }
 
   RowWriter rows_;
@@ -99,8 +103,7 @@ class KvApply final : private txn::KeyStore {
   EarliestExpiry& key_expiry_;
   const ShardId shard_;
   Slot slot_;
-  bool level_5_ = false;  // of that slot
-  bool level_6_ = false;
+  upgrade::SlotRules rules_;  // of that slot
   Hints hints_;  // from the running command on; empty if the slot has none that can be used
   std::map<const char*, const RangeHint*> range_hints_;  // by the check's place in the payload
   Removals removals_;

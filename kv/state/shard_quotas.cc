@@ -2,12 +2,14 @@
 
 #include "kv/state/history.h"
 #include "kv/state/sessions.h"
+#include "kv/upgrade/shard_rules.h"
 
 namespace decree::store {
 
 ShardQuotas QuotasOf(const SessionLimits& sessions, const HistoryLimits& history,
                      const std::optional<LimitFacts>& facts, Depth depth, WallMs now) {
-  const LimitFacts limits = facts.value_or(LimitFacts{.root_depth = sessions.unscaled_depth});
+  const LimitFacts limits = facts.value_or(LimitFacts());
+  if (!upgrade::ScalesQuotas(facts.has_value())) depth = sessions.unscaled_depth;
   depth = std::min(std::max(depth, limits.root_depth), sessions.unscaled_depth);
   const std::uint64_t scale = std::uint64_t{1} << (sessions.unscaled_depth - depth);
   const auto quota = [&](std::uint64_t limit, std::uint64_t inherited, WallMs lifetime_ms) {

@@ -8,6 +8,7 @@
 #include "kv/state/sessions.h"
 #include "kv/state/shard_quotas.h"
 #include "kv/state/state_machine.h"
+#include "kv/upgrade/shard_rules.h"
 
 namespace decree::store {
 
@@ -24,7 +25,8 @@ struct ShardTables {
     quotas = QuotasOf(session_limits, history_limits, facts.limits, facts.split.range.depth,
                       facts.time_ms);
     sessions.SetLimits(quotas.sessions.total(), quotas.session_bytes.total());
-    answers.SetLimit(quotas.answer_bytes.total(), /*admits_during_purge=*/facts.limits.has_value());
+    answers.SetLimit(quotas.answer_bytes.total(),
+                     upgrade::AdmitsDuringPurge(facts.limits.has_value()));
     history.SetLimits(quotas.history_bytes.total(), quotas.prefixes.total());
   }
   QuotaUsage Usage(WallMs now) const {

@@ -30,6 +30,7 @@
 #include "kv/state/sessions.h"
 #include "kv/state/shard_quotas.h"
 #include "kv/txn/shard_state.h"
+#include "kv/upgrade/shard_rules.h"
 
 namespace decree::store {
 
@@ -80,8 +81,7 @@ struct MachineFacts {
   // It has a row of its own, from the shard's first slot at format level 4 on.
   std::optional<LimitFacts> limits = {};
   ShardTime time() const { return {time_ms, clock_offset_ms}; }
-  // Below format level 4, foreign rows are replicated state: they expire and are digested.
-  bool hides_foreign_rows() const { return limits.has_value(); }
+  bool hides_foreign_rows() const { return upgrade::HidesForeignRows(limits.has_value()); }
   ForeignRows hidden() const {
     return ForeignRows(hides_foreign_rows() ? split.range : ShardRange());
   }

@@ -225,11 +225,9 @@ MoveVerify PlacementState::VerificationOf(ShardId shard) const {
   return full ? MoveVerify::kFull : settings_.move_verify;
 }
 
-// The group tolerates as many failures as a shard. Releases before format level 5 refuse a fourth
-// replica, and all replicas must apply a command alike.
+// The group tolerates as many failures as a shard.
 std::uint32_t PlacementState::PlacementCopies() const {
-  if (format_level_ < kFormatLevel5 || DECREE_BUG(PLACEMENT_STAYS_AT_THREE))
-    return kPlacementCopies;
+  if (!rules().grows_with_replicas || DECREE_BUG(PLACEMENT_STAYS_AT_THREE)) return kPlacementCopies;
   return std::max(kPlacementCopies, static_cast<std::uint32_t>(VotesOf(settings_.replicas)));
 }
 
@@ -320,7 +318,7 @@ CommandResult PlacementState::On(const ChangeLevel3Settings& change, const Momen
 }
 
 CommandResult PlacementState::On(const ChangeLevel5Settings& change, const Moment& now) {
-  const bool resets = change.disk_high_percent == 0U && format_level_ >= kFormatLevel6;
+  const bool resets = change.disk_high_percent == 0U && rules().resets_disk_high_mark;
   const std::uint32_t mark = resets
                                  ? Settings().disk_high_percent
                                  : change.disk_high_percent.value_or(settings_.disk_high_percent);
@@ -329,8 +327,7 @@ CommandResult PlacementState::On(const ChangeLevel5Settings& change, const Momen
   }
   CommandResult result = On(change.others, now);
   if (result.code != Errc::kOk) return result;
-  // Release 0.5.0 writes the row in any case, and all replicas must have the same rows.
-  if (change.disk_high_percent || format_level_ < kFormatLevel6) {
+  if (change.disk_high_percent || !rules().keeps_unnamed_high_mark) {
     settings_.disk_high_percent = mark;
     settings_.disk_high_percent_is_set = !resets;
     TouchDiskHighMark();

@@ -12,6 +12,8 @@
 #include <string_view>
 #include <vector>
 
+#include "kv/upgrade/old_levels.h"
+#include "kv/upgrade/placement_rules.h"
 #include "rebalance/placement/gone.h"
 #include "rebalance/placement/placement_commands.h"
 
@@ -200,10 +202,11 @@ class PlacementState {
   bool DecodeRow(const std::string& key, const std::string& value);
   // After all rows are decoded: derived facts. False if rows are missing.
   bool Settle(std::optional<std::uint32_t> roots);
+  upgrade::PlacementRules rules() const { return upgrade::RulesOfPlacement(format_level_); }
 
   ClusterId cluster_;
   std::uint64_t version_ = 0;
-  FormatLevel format_level_ = kFirstFormatLevel;
+  FormatLevel format_level_ = kUnrecordedLevel;
   Settings settings_;
   std::map<NodeId, NodeRecord> nodes_;
   std::vector<ShardRecord> shards_;

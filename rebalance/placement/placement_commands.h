@@ -10,6 +10,7 @@
 #include "consensus/membership.h"
 #include "kv/base/format_level.h"
 #include "kv/base/token_entry.h"
+#include "kv/upgrade/old_levels.h"
 #include "rebalance/placement/monitor_history.h"
 #include "rebalance/placement/placement_records.h"
 #include "rebalance/placement/split_waits.h"
@@ -164,7 +165,7 @@ struct DropToken {
 // Bootstrap, for a cluster that starts above the first format level.
 struct BootstrapAtLevel {
   Bootstrap bootstrap;
-  FormatLevel level = kFirstFormatLevel;
+  FormatLevel level = kUnrecordedLevel;
   Trailing<bool> split = {};  // the setting, from level 3 on
   DECREE_FIELDS(bootstrap, level, split)
 };
@@ -182,13 +183,13 @@ struct Founding {
 // if the cluster is at another level by now.
 struct JoinAtLevel {
   RegisterNode join;
-  FormatLevel level = kFirstFormatLevel;
+  FormatLevel level = kUnrecordedLevel;
   DECREE_FIELDS(join, level)
 };
 // F3: `members` have durably raised their data directories to the level. Refused (kConflict) unless
 // they are exactly the nodes that are not removed.
 struct RaiseFormatLevel {
-  FormatLevel level = kFirstFormatLevel;
+  FormatLevel level = kUnrecordedLevel;
   std::vector<NodeId> members;
   DECREE_FIELDS(level, members)
 };

@@ -32,7 +32,7 @@ CommandResult PlacementState::On(const BootstrapAtLevel& change, const Moment& n
 
 // A node that has an id is a member, and was checked when it joined or when the level rose.
 CommandResult PlacementState::On(const RegisterNode& change, const Moment& now) {
-  const bool unchecked = !change.node.id && format_level_ > kFirstFormatLevel;
+  const bool unchecked = !change.node.id && rules().records_level;
   if (unchecked && !DECREE_BUG(OLD_NODE_JOINS)) return LevelChanged();
   return Register(change, now);
 }

@@ -91,7 +91,7 @@ Result<Incarnation> PlacementState::ChooseDisk(const StartMove& change,
   const bool same_node = source && source->node == change.to;
   // The disk of a stale replica works, and a small cluster has no other place for its successor.
   const bool in_place =
-      format_level_ >= kFormatLevel2 && change.cause == MoveCause::kRepair && change.to_disk;
+      rules().repairs_in_place && change.cause == MoveCause::kRepair && change.to_disk;
   for (const DiskRecord& disk : node.disks) {
     if (change.to_disk && disk.incarnation != change.to_disk) continue;
     if (same_node && disk.incarnation == source->disk && !in_place) {

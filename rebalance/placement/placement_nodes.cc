@@ -299,7 +299,7 @@ CommandResult PlacementState::On(const SetNodeState& change, const Moment& now) 
       if (!problem.empty()) return Refuse(Errc::kImpossible, problem);
       drains_began_[change.node] = now.time_ms;
       // An undrain ends maintenance first, which is right only if that began during the drain.
-      if (format_level_ >= kFormatLevel5) node.maintained_until_ms = 0;
+      if (rules().drain_ends_maintenance) node.maintained_until_ms = 0;
       break;
     }
     case NodeState::kDrained:
@@ -332,7 +332,7 @@ CommandResult PlacementState::On(const Maintain& change, const Moment& now) {
   if (change.for_ms > kLongestMaintenanceMs) {
     return Refuse(Errc::kInvalidArgument, "maintenance lasts a day at most");
   }
-  if (node.drains() && format_level_ < kFormatLevel5) {
+  if (node.drains() && !rules().maintains_during_drain) {
     return Refuse(Errc::kConflict, name + " is being drained");
   }
   node.maintained_until_ms = change.for_ms == 0 ? 0 : now.time_ms + change.for_ms;

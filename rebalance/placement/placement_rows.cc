@@ -91,7 +91,8 @@ std::string RowKey(const DecreeKey& key) {
 void PlacementState::TouchHead() { changed_.insert(HeadRowKey()); }
 void PlacementState::SetFormatLevel(FormatLevel level) {
   if (level <= format_level_) return;
-  const bool gains_hash = format_level_ < kFormatLevel3 && level >= kFormatLevel3;
+  const bool gains_hash =
+      !rules().verifies_by_checksums && upgrade::RulesOfPlacement(level).verifies_by_checksums;
   if (gains_hash) SetMoveVerify(MoveVerify::kChecksums);
   format_level_ = level;
   changed_.insert(kFormatLevelRow);
@@ -293,10 +294,9 @@ std::vector<std::pair<std::string, std::string>> RowsOf(const RebuiltPlacement& 
     rows[RowKey(id)] = Encode(ShardRecord{*map.Find(id), rebuilt.last_replica, {}, id});
   }
   if (!map.children.empty()) rows[kRootsRow] = Encode(map.ranges().roots());
-  if (rebuilt.format_level > kFirstFormatLevel) {
-    rows[kFormatLevelRow] = Encode(rebuilt.format_level);
-  }
-  if (rebuilt.format_level >= kFormatLevel3) rows[kMoveVerifyRow] = Encode(MoveVerify::kChecksums);
+  const upgrade::PlacementRules rules = upgrade::RulesOfPlacement(rebuilt.format_level);
+  if (rules.records_level) rows[kFormatLevelRow] = Encode(rebuilt.format_level);
+  if (rules.verifies_by_checksums) rows[kMoveVerifyRow] = Encode(MoveVerify::kChecksums);
   if (rebuilt.splits) rows[kSplitSettingsRow] = Encode(SplitSettings{.automatic = true});
   if (rebuilt.tokens.version.slot != 0) rows[kTokensRow] = Encode(rebuilt.tokens.version.slot);
   for (const TokenEntry& token : rebuilt.tokens.tokens) {

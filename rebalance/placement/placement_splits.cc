@@ -16,7 +16,7 @@ Status PlacementState::CheckSplit(ShardId id) const {
   const std::string name = "shard " + ToString(id);
   const ShardRecord* shard = Shard(id);
   if (shard == nullptr) return Error(Errc::kImpossible, name + " does not exist");
-  if (format_level_ < kFormatLevel3) {
+  if (!rules().splits_shards) {
     return Error(Errc::kImpossible,
                  "splitting needs format level 3: upgrade all nodes, then run `decree upgrade "
                  "finalize`");

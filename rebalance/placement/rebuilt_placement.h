@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "kv/upgrade/old_levels.h"
 #include "rebalance/placement/placement.h"
 
 namespace decree::rebalance {
@@ -12,7 +13,7 @@ namespace decree::rebalance {
 struct RebuiltPlacement {
   ShardMap map;  // with its version
   NodeRecord node;
-  FormatLevel format_level = kFirstFormatLevel;
+  FormatLevel format_level = kUnrecordedLevel;
   std::uint32_t replicas = 0;
   bool splits = false;
   TokenList tokens;

@@ -4,6 +4,7 @@
 LAYERS = [
     ("public", ["kv/include/decree/*", "server/include/decree/node_options.h"]),
     ("base", ["kv/base/*", "kv/text/*"]),
+    ("upgrade", ["kv/upgrade/*"]),
     ("api", ["kv/api/*", "kv/routing/*"]),
     ("json", ["kv/json/*"]),
     ("trust", ["kv/auth/*"]),
@@ -30,21 +31,22 @@ LAYERS = [
     ("tests", ["tests/*"]),
 ]
 
-_NODE = {"public", "base", "api", "txn", "consensus", "store", "rebalance", "node"}
+_NODE = {"public", "base", "upgrade", "api", "txn", "consensus", "store", "rebalance", "node"}
 
 # Who may include whom. A layer may always include itself. "*": everything.
 EDGES = {
     "public": set(),
     "base": {"public"},
-    "api": {"public", "base"},
+    "upgrade": {"public", "base"},
+    "api": {"public", "base", "upgrade"},
     "json": {"public", "base", "api"},
     "trust": {"public", "base"},
     "dial": {"public", "base", "trust"},
     "consensus": {"public", "base"},
     "txn": {"public", "base", "api"},
-    "store": {"public", "base", "api", "txn", "consensus"},
+    "store": {"public", "base", "upgrade", "api", "txn", "consensus"},
     "rocks": {"public", "base", "api", "txn", "consensus", "store"},
-    "rebalance": {"public", "base", "api", "consensus"},
+    "rebalance": {"public", "base", "upgrade", "api", "consensus"},
     "rebalance_main": {"public", "base", "api", "consensus", "rebalance"},
     "node": _NODE,
     "net": _NODE | {"json", "trust", "dial", "objects"},
