@@ -31,6 +31,7 @@ core="build-bugs/tests/consensus/consensus_test --gtest_filter="
 store="build-bugs/tests/store/store_test --gtest_filter="
 node="build-bugs/tests/node/node_test --gtest_filter="
 location="build-bugs/tests/backup/backup_test --gtest_filter="
+recorded="python3 -B tests/cluster/run.py --build build-bugs -k 94_recordings"
 declare -A tests=(
   [ANY_VOTE]=${core}OwnVoteTest.*
   [TRANSFER_IGNORES_HOLDERS]=${core}ReadLeaseTest.ATransferOutwaits*
@@ -90,6 +91,20 @@ declare -A tests=(
   [BACKUP_BUILDS_ON_LATE_INDEX]=${location}PruneTest.NoBackupBuildsOnALate*
   [PRUNE_TRUSTS_LATE_SUCCESSOR]=${location}PruneTest.ALateIndex*
   [PRUNE_TRUSTS_SLOW_LISTING]=${location}PruneTest.AListingThatMisses*
+  [OLD_SLOT_PURGES_NOTHING]="$recorded.0_1_0_replays_as"
+  [OLD_SLOT_BEGINS_HASH]="$recorded.0_2_0_replays_as"
+  [OLD_SLOT_OPENS_NO_SESSION]="$recorded.0_5_0_replays_as"
+  [OLD_SLOT_SPILLS_SESSIONS]="$recorded.0_5_0_replays_as"
+  [OLD_CLAIM_RENEWED]="$recorded.0_2_0_replays_as"
+  [OLD_EVENT_HAS_EXPIRY]="$recorded.0_2_0_replays_as"
+  [OLD_SHARD_HIDES_FOREIGN_ROWS]="$recorded.0_3_0_replays_as"
+  [OLD_SKIP_ENDS_HISTORY]="$recorded.0_1_0_replays_as"
+  [OLD_QUOTAS_SCALED]="$recorded.0_2_0_replays_as"
+  [OLD_JOIN_REFUSED]="$recorded.0_1_0_replays_as"
+  [RAISE_KEEPS_FULL_VERIFY]="$recorded.0_1_0_starts_without_node_1"
+  [OLD_DRAIN_ENDS_MAINTENANCE]="$recorded.0_4_0_replays_as"
+  [OLD_DRAIN_ALLOWS_MAINTENANCE]="$recorded.0_4_0_replays_as"
+  [OLD_HIGH_MARK_NOT_STORED]="$recorded.0_5_0_replays_as"
   [CUT_LINK_NOT_BYPASSED]=${scenario/Split/Link}RequestsAreRelayed*
   [FOREIGN_KEY_EXPIRES]=${compaction}KeysExpire*
   [FOREIGN_EVENT_KEPT]=$foreign
@@ -124,7 +139,8 @@ declare -A tests=(
 # Each test must pass without its bug and fail with it.
 run_tests() {
   configure_and_build bugs build-bugs decree-sim decreed decree sim_test rebalance_test \
-    consensus_test store_test node_test cli_test embedding_test backup_test txn-check >&2
+    consensus_test store_test node_test cli_test embedding_test backup_test txn-check \
+    decree_faults >&2
   DECREE_RELEASE_BUILD=$(scripts/build-release.sh "${releases[-1]}")
   export DECREE_RELEASE_BUILD
   local bug command status=0
