@@ -14,5 +14,3 @@ inline constexpr FormatLevel kFormatLevel8 = 8;  // of release 0.8.0
 inline constexpr FormatLevel kNewestFormatLevel = kFormatLevel8;
 
 }  // namespace decree
-
-#include "kv/upgrade/old_levels.h"
