@@ -49,7 +49,7 @@ struct CoordinatorOptions {
   ShardId home;
   std::uint64_t keep_ms = 0;  // how long participants keep their results
   // The ValueLimits of the first attempt's gets. A larger value costs another attempt. None: any
-  // shard may return as much as the whole batch may, as below format level 3.
+  // shard may return as much as the whole batch may.
   std::optional<std::uint32_t> first_value_limit;
 };
 

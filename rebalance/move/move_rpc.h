@@ -98,8 +98,7 @@ struct ChangeMembers {
   DECREE_FIELDS(kind, move, epoch, member, next_voters, next_learners, wait_ms, split)
 };
 
-// The body of the response to a ChangeKind::kTransferLeader that was attempted. Release 0.1.0
-// neither sends nor reads one.
+// The body of the response to a ChangeKind::kTransferLeader that was attempted.
 struct TransferAnswer {
   // From the first write that waited until a leader took writes again. 0: none waited.
   std::uint64_t pause_us = 0;

@@ -120,7 +120,7 @@ std::vector<std::string> Ask(std::uint16_t port) {
   return payloads;
 }
 
-TEST(GoldenDiskTest, ANodeOfTodayGoesOnWithTheDiskAndTheClientsOfTheFirstRelease) {
+TEST(GoldenDiskTest, ANodeOfTodayGoesOnWithTheDiskOfTheFirstReleaseAndRefusesItsClients) {
   if (Rewriting()) Record();
   const store::TempDir dir;
   Restore(kNode, dir.Sub("node"));
@@ -138,12 +138,8 @@ TEST(GoldenDiskTest, ANodeOfTodayGoesOnWithTheDiskAndTheClientsOfTheFirstRelease
   EXPECT_EQ(db.Get("deleted later").error(), Errc::kNotFound) << kAdvice;
 
   const std::vector<std::string> answers = Ask((*node)->rpc_port());
-  ASSERT_EQ(answers.size(), 2u) << "it closed the connection" << kAdvice;
-  const auto answer = Decode<std::pair<std::uint64_t, RpcResponse>>(answers[1]);
-  ASSERT_TRUE(answer) << kAdvice;
-  EXPECT_EQ(answer->first, 300u) << kAdvice;
-  EXPECT_EQ(answer->second.code, Errc::kOk) << answer->second.detail << kAdvice;
-  EXPECT_EQ(Decode<ReadResult>(answer->second.body).value().value, "4") << kAdvice;
+  ASSERT_EQ(answers.size(), 1u) << "only a Hello, from which the client learns that it is too old";
+  EXPECT_EQ(Decode<Hello>(answers[0]).value().oldest, kOldestProtocol);
 }
 
 TEST(GoldenDiskTest, BackupsOfTheFirstReleaseAreRead) {

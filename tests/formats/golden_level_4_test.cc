@@ -25,7 +25,7 @@ TEST(GoldenLevel4Test, SplitsHaveRecountsLimitsAndWaits) {
   for (const char* row : {"mlimits", "lcompacted", "mhash"}) {
     expect(row, replica.engine().Get(row).value().value_or(""));
   }
-  expect("StorageSection", Encode(node::WireReport{.next = {{{{{3}, 80}}, {{2, 700}, {}}}}}));
+  expect("Level4Report", Encode(node::WireReport{.next = {{{{{3}, 80}}, {{2, 700}, {}}}}}));
   const rebalance::SetSplitWaits waits{{{{{5}, rebalance::SplitCause::kLoad}, 900}}};
   expect("SetSplitWaits", Encode(rebalance::PlacementChange(waits)));
 }

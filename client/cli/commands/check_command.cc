@@ -82,7 +82,7 @@ class CheckProblems {
     if (uncounted_.empty()) return;
     context.Note(CheckedShardNames(uncounted_) +
                  ": not every replica counted its keys. That needs readable files, and the "
-                 "end of the sweep after a split.");
+                 "end of the recount after a split.");
   }
   std::size_t uncounted() const { return uncounted_.size(); }
 

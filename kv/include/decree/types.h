@@ -92,7 +92,7 @@ class IdempotencyKey {
   char bytes_[kMaxBytes + 1];
 };
 
-// As the ttl of a put: the key keeps its expiry, and a new key gets none. Needs format level 4.
+// As the ttl of a put: the key keeps its expiry, and a new key gets none.
 inline constexpr std::chrono::milliseconds kKeepTtl = std::chrono::milliseconds::min();
 
 struct WriteOptions {                    // conditions are decided in the replicated log

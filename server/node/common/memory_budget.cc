@@ -2,7 +2,6 @@
 // - thousands of connections, each with tens of KiB, and a native one with its request as well;
 // - many simultaneous gets of large values, directly after gets of small values only;
 // - requests that other nodes forward, which count against the node that received them;
-// - batches across shards that get large values, below format level 3;
 // - a backup, for which each worker remembers up to 32 MiB of recently written keys;
 // - very many read snapshots, which may take up to a quarter of the budget;
 // - several stalled peers at once, each with its own queue;

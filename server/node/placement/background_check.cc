@@ -167,7 +167,6 @@ void BackgroundCheck::CompareNext() {
   }));
 }
 
-// Below format level 6 no report names damage, so the shard is simply tried again.
 bool BackgroundCheck::MayBeRepaired(ShardId shard) const {
   const auto last = suspected_at_.find(shard);
   if (last != suspected_at_.end() && Now() - last->second < kRepairedAgainAfter) return false;

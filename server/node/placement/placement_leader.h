@@ -85,9 +85,9 @@ struct FullDisk {
   Incarnation disk;
   std::string path;
 };
-// Of the nodes that are alive. This uses fields that release 0.1.0 already has: a node reports a
-// full disk as completely used, and the placement leader lists such disks in the `detail` of its
-// answer to each report (SpaceShortage), which that release ignores.
+// Of the nodes that are alive. A node reports a full disk as completely used, and the placement
+// leader lists such disks in the `detail` of its answer to each report. That is how protocol 7
+// carries a SpaceShortage.
 std::vector<FullDisk> FindFullDisks(const PlacementLeader& leader);
 
 }  // namespace decree::node

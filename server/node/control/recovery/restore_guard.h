@@ -16,8 +16,8 @@
 
 namespace decree::node {
 
-// kGetMap -> HistoryExchange. The empty `search` distinguishes it from a SearchCall; release 0.1.0
-// rejects it as malformed.
+// kGetMap -> HistoryExchange. The empty `search` distinguishes it from a SearchCall, which has the
+// same method.
 struct HistoryCall {
   SearchCall search;
   HistoryExchange exchange;
