@@ -261,7 +261,7 @@
       "a direct read serves a key of the other half (X14)")                                       \
   BUG(CHILD_RESTARTS_VERSIONS, "split", "kv/state/kv_apply.cc",                                   \
       "a child counts its versions from 0 (X13)")                                                 \
-  BUG(SWEEP_LEAVES_EXPIRY_ROW, "split", "kv/state/kv_apply.cc",                                   \
+  BUG(SWEEP_LEAVES_EXPIRY_ROW, "test", "kv/state/kv_apply.cc",                                    \
       "the sweep leaves a key's expiry row (X12)")                                                \
   BUG(SCAN_SHOWS_FOREIGN_KEYS, "split", "server/node/read/row_source.cc",                         \
       "a scan returns keys of the other half (X11)")                                              \
@@ -521,6 +521,16 @@
       "a maintenance begins during a drain below level 5")                                        \
   BUG(OLD_HIGH_MARK_NOT_STORED, "test", "kv/upgrade/placement_rules.h",                           \
       "a change of follower_reads at level 5 does not store the high mark")                       \
+  BUG(OLD_PLACEMENT_GROWS, "test", "rebalance/placement/placement.cc",                            \
+      "the placement group wants five replicas below level 5")                                    \
+  BUG(OLD_HIGH_MARK_RESET, "test", "rebalance/placement/placement.cc",                            \
+      "a high mark of 0 is accepted at level 5")                                                  \
+  BUG(OLD_REPAIR_IN_PLACE, "test", "rebalance/placement/placement_moves.cc",                      \
+      "a repair stays on its disk at level 1")                                                    \
+  BUG(OLD_SPLIT_STARTS, "test", "rebalance/placement/placement_splits.cc",                        \
+      "a split starts below level 3")                                                             \
+  BUG(OLD_TABLE_ADMITS_DURING_PURGE, "test", "kv/state/idempotency.cc",                           \
+      "a full table admits keys during its purge below level 4")                                  \
   BUG(SECOND_MOVE_TAKEN, "placement", "rebalance/placement/placement_moves.cc",                   \
       "a second move of a shard is taken beside the one that runs")                               \
   BUG(PLACEMENT_STAYS_AT_THREE, "test", "rebalance/placement/placement.cc",                       \

@@ -131,6 +131,7 @@ void IdempotencyTable::Forget(WallMs expires_at_ms, const OnceToken& token, std:
 
 Status IdempotencyTable::Purge(WallMs now, RowWriter& rows) {
   purge_is_behind_ = false;
+  if (DECREE_BUG(OLD_TABLE_ADMITS_DURING_PURGE)) admits_during_purge_ = true;
   if (first_expiry_ > now) return {};
   std::vector<std::pair<OnceExpiry, std::uint64_t>> due;
   Status parsed;

@@ -104,7 +104,6 @@ Result<CommandResult> KvApply::Sweep(const CommandView& command) {
     Result<Current> current = Load({key, true, false}, i);
     if (!current) return current.error();
     if (!current->head.exists) continue;
-    SOMETIMES(foreign_key_swept);
     current->live = true;  // or Forget would report an expiry
     if (DECREE_BUG(SWEEP_LEAVES_EXPIRY_ROW)) current->head.expires_at_ms = 0;
     Forget(key, *current);

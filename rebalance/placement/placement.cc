@@ -227,7 +227,8 @@ MoveVerify PlacementState::VerificationOf(ShardId shard) const {
 
 // The group tolerates as many failures as a shard.
 std::uint32_t PlacementState::PlacementCopies() const {
-  if (!rules().grows_with_replicas || DECREE_BUG(PLACEMENT_STAYS_AT_THREE)) return kPlacementCopies;
+  const bool grows = rules().grows_with_replicas || DECREE_BUG(OLD_PLACEMENT_GROWS);
+  if (!grows || DECREE_BUG(PLACEMENT_STAYS_AT_THREE)) return kPlacementCopies;
   return std::max(kPlacementCopies, static_cast<std::uint32_t>(VotesOf(settings_.replicas)));
 }
 
@@ -318,7 +319,8 @@ CommandResult PlacementState::On(const ChangeLevel3Settings& change, const Momen
 }
 
 CommandResult PlacementState::On(const ChangeLevel5Settings& change, const Moment& now) {
-  const bool resets = change.disk_high_percent == 0U && rules().resets_disk_high_mark;
+  const bool resets = change.disk_high_percent == 0U &&
+                      (rules().resets_disk_high_mark || DECREE_BUG(OLD_HIGH_MARK_RESET));
   const std::uint32_t mark = resets
                                  ? Settings().disk_high_percent
                                  : change.disk_high_percent.value_or(settings_.disk_high_percent);

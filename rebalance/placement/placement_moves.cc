@@ -90,8 +90,8 @@ Result<Incarnation> PlacementState::ChooseDisk(const StartMove& change,
   const NodeRecord& node = nodes_.at(change.to);
   const bool same_node = source && source->node == change.to;
   // The disk of a stale replica works, and a small cluster has no other place for its successor.
-  const bool in_place =
-      rules().repairs_in_place && change.cause == MoveCause::kRepair && change.to_disk;
+  const bool in_place = (rules().repairs_in_place || DECREE_BUG(OLD_REPAIR_IN_PLACE)) &&
+                        change.cause == MoveCause::kRepair && change.to_disk;
   for (const DiskRecord& disk : node.disks) {
     if (change.to_disk && disk.incarnation != change.to_disk) continue;
     if (same_node && disk.incarnation == source->disk && !in_place) {

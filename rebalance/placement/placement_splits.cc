@@ -16,7 +16,7 @@ Status PlacementState::CheckSplit(ShardId id) const {
   const std::string name = "shard " + ToString(id);
   const ShardRecord* shard = Shard(id);
   if (shard == nullptr) return Error(Errc::kImpossible, name + " does not exist");
-  if (!rules().splits_shards) {
+  if (!rules().splits_shards && !DECREE_BUG(OLD_SPLIT_STARTS)) {
     return Error(Errc::kImpossible,
                  "splitting needs format level 3: upgrade all nodes, then run `decree upgrade "
                  "finalize`");

@@ -22,7 +22,7 @@ def _settled(keys):
 
 
 def _expect_every_feature(node):
-    """Nobody has finalized anything."""
+    """Without any `upgrade finalize`."""
     wait_until("the cluster is at level 7 or above",
                lambda: node.get_json("/v1/admin/cluster")["format_level"] >= 7, 60)
     ops = [op("add", f"new/{i}", delta=1) for i in range(16)]
@@ -36,6 +36,7 @@ def _expect_every_feature(node):
         expect([item["value"] for item in items] == [value] * len(ops), f"{query}: {items}")
     wait_until("moves are verified by checksums",
                lambda: node.get_json("/v1/admin/settings")["move_verify"] == "checksums", 30)
+    expect(node.get_json("/v1/admin/settings")["split"] == "off", "the upgrade turned split on")
 
 
 def _start_without(cluster, name, late):

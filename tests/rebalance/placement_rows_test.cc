@@ -98,6 +98,18 @@ TEST(PlacementRowsTest, OnlyARepairAtLevel2MayStayOnItsDisk) {
   EXPECT_EQ(cluster.Do(move).code, Errc::kOk);
 }
 
+TEST(PlacementRowsTest, OldLevelsKeepThreeReplicasAndRefuseAHighMarkOfZero) {
+  TestCluster cluster;
+  cluster.Do(ChangeSettings{.replicas = 5});
+  cluster.Do(RaiseFormatLevel{kFormatLevel4, {NodeId{1}}});
+  EXPECT_EQ(cluster.state.PlacementCopies(), 3U);
+  cluster.Do(RaiseFormatLevel{kFormatLevel5, {NodeId{1}}});
+  EXPECT_EQ(cluster.state.PlacementCopies(), 5U);
+  EXPECT_EQ(cluster.Do(ChangeLevel5Settings{.disk_high_percent = 0}).code, Errc::kInvalidArgument);
+  cluster.Do(RaiseFormatLevel{kFormatLevel6, {NodeId{1}}});
+  EXPECT_EQ(cluster.Do(ChangeLevel5Settings{.disk_high_percent = 0}).code, Errc::kOk);
+}
+
 TEST(PlacementRowsTest, RowsRebuildTheSameStateAfterAnyCommands) {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     Random random(seed);

@@ -76,5 +76,15 @@ TEST_F(ShardQuotasTest, WhatAHalfInheritsDoesNotUseUpItsLimit) {
   EXPECT_EQ(ClaimAll(), 63);
 }
 
+TEST_F(ShardQuotasTest, BelowLevel4AFullTableRefusesUntilItsPurgeHasMadeRoom) {
+  replica_.Reopen({.bytes = 1000}, {.idempotency = {.bytes = 8 * kAnswerSize}});
+  ASSERT_EQ(ClaimAll(), 8);
+  Reopen();
+  replica_.PassTime(IdempotencyLimits().kept_ms + 1);
+  EXPECT_FALSE(Claim());
+  for (int i = 0; i < 4; ++i) replica_.PassTime(1);
+  EXPECT_TRUE(Claim());
+}
+
 }  // namespace
 }  // namespace decree::store
