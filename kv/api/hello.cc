@@ -17,9 +17,12 @@ std::string Spoken(const Hello& hello) {
 Result<std::uint64_t> CommonProtocol(const Hello& ours, const Hello& theirs) {
   const std::uint64_t common = std::min(ours.newest, theirs.newest);
   if (common >= std::max(ours.oldest, theirs.oldest)) return common;
+  const char* step = ours.newest < theirs.newest ? "upgrade this build" : "upgrade the peer";
+  if (theirs.node && theirs.newest < kOldestProtocol) {
+    step = "upgrade its cluster: stop all of its nodes, and then start all with this release";
+  }
   return Error(Errc::kImpossible, "the peer supports " + Spoken(theirs) + ", this build supports " +
-                                      Spoken(ours) + "; upgrade " +
-                                      (ours.newest < theirs.newest ? "this build" : "the peer"));
+                                      Spoken(ours) + "; " + step);
 }
 
 }  // namespace decree

@@ -26,21 +26,18 @@ bool IsUnusedDisk(store::Disk& disk) {
   return identity && !*identity && disk.log().Replicas().empty();
 }
 
-// An empty directory is refused too, because it may be the mount point of a missing volume.
-Status CheckStoreExists(const std::vector<std::string>& dirs) {
-  const auto not_found = [](const std::string& problem) {
-    return Error(Errc::kNotFound, problem + ", and create_if_missing is false");
-  };
-  bool has_store = false;
+Error MustNotCreate(const std::string& problem) {
+  return {Errc::kNotFound, problem + ", and create_if_missing is false"};
+}
+
+Status CheckDirectoriesExist(const std::vector<std::string>& dirs) {
   for (const std::string& dir : dirs) {
     std::error_code error;  // If the answer is unknown, opening the directory reports the cause.
     if (!std::filesystem::exists(dir, error) && !error) {
-      return not_found("the data directory " + dir + " does not exist");
+      return MustNotCreate("the data directory " + dir + " does not exist");
     }
-    has_store |= std::filesystem::exists(dir + "/IDENTITY", error) || error;
   }
-  if (has_store) return {};
-  return not_found("the data directory " + dirs.front() + " holds no store");
+  return {};
 }
 
 std::optional<std::string> FindReachableAddress(const ServerOptions& options) {
@@ -85,7 +82,9 @@ Status CheckNewDirectories(const ServerOptions& options, const DataDirectories& 
   if (unused.size() < options.dirs.size()) {
     return node::CheckNoOnlyCopyIsMissing(opened, unused.front());
   }
-  return options.init ? Status() : CheckMayStartEmpty(options);
+  if (options.init) return {};
+  if (options.create_if_missing) return CheckMayStartEmpty(options);
+  return MustNotCreate("the data directory " + options.dirs.front() + " holds no store");
 }
 
 // A writable opening would already replay logs and delete files.
@@ -138,7 +137,7 @@ Status OpenEachDirectory(const std::vector<std::string>& paths, const ServerOpti
 Result<DataDirectories> OpenDataDirectories(const ServerOptions& options,
                                             const node::MemoryBudget& memory) {
   if (!options.create_if_missing && !options.init) {
-    if (const Status exists = CheckStoreExists(options.dirs); !exists) return exists.error();
+    if (const Status exists = CheckDirectoriesExist(options.dirs); !exists) return exists.error();
   }
   std::vector<std::string> blank;
   std::vector<std::string> others;

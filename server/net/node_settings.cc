@@ -123,7 +123,8 @@ struct Duration {
     constexpr std::chrono::duration<double, std::milli> kLongest = std::chrono::days(36'500);
     const std::optional<double> ms = ParseMilliseconds(text);
     if (!ms || *ms > kLongest.count()) return "a duration such as 30s, 5m or 1h30m, up to 36500d";
-    field = std::chrono::milliseconds(std::llround(*ms));
+    field =
+        std::chrono::milliseconds(std::llround(*ms > 0 ? std::max(*ms, 1.0) : 0));  // 0 is special
     return {};
   }
   static std::string Format(std::chrono::milliseconds field) {
@@ -154,8 +155,11 @@ struct Memory {
 
 struct Shards : Number {
   static ExpectedValue Parse(std::string_view text, std::uint32_t& field) {
-    if (text != "auto") return Number::Parse(text, field);
-    field = kAutoShards;
+    std::uint32_t count = kAutoShards;
+    if (text != "auto" && (!Number::Parse(text, count).empty() || count == kAutoShards)) {
+      return "auto, or an unsigned integer that is a power of two";
+    }
+    field = count;
     return {};
   }
   static std::string Format(std::uint32_t field) {

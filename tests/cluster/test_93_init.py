@@ -160,3 +160,11 @@ def test_init_is_only_a_flag_and_only_for_a_new_cluster(cluster):
     node.environment = {"DECREE_INIT": "true"}
     node.start()
     expect("DECREE_INIT is not a setting and is ignored; run" in node.log(9000), node.log(9000))
+
+
+def test_a_failed_join_leaves_no_store_for_a_node_that_must_not_create_one(cluster):
+    node = cluster.new_node("--join", f"127.0.0.1:{cluster.free_port()}", "--join-timeout", "1ms")
+    for words in ("failed to join", "holds no store"):
+        node.spawn()
+        expect(node.ended() == 1 and words in node.log(), node.log())
+        node.flags = ["--create-if-missing", "off"]

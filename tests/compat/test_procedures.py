@@ -1,6 +1,7 @@
 """The two procedures of an upgrade work, and any other is refused and changes nothing."""
 from pathlib import Path
 
+import recordings
 import release
 from bank import Bank, Lists
 from harness import expect, wait_until
@@ -84,6 +85,27 @@ def test_an_unfinalized_cluster_cannot_roll_but_can_be_stopped(cluster):
     node.kill()
     node.program = release.DAEMON
     _expect_refused(node, f"has format {CURRENT_LEVEL}")
+
+
+def test_a_refused_join_leaves_the_directory_to_the_release(cluster):
+    nodes = _released_cluster(cluster, level=3)
+    node = cluster.new_node("--join", f"127.0.0.1:{nodes[0].rpc}")
+    _expect_refused(node, "Upgrade that cluster")
+    node.program = release.DAEMON
+    node.start().terminate()
+    _expect_refused(_upgrade(node), "Stop all nodes")
+    expect(b"too old for this release" in run_cli(cluster, "status"), "the status has no advice")
+
+
+def test_a_finalization_that_failed_halfway_lets_no_node_roll(cluster):
+    expected = recordings.unpack("0.7.0-placement-behind", cluster.folder)
+    with recordings.own_network():
+        *others, node = recordings.recorded_nodes(cluster, expected)
+        for other in others:
+            other.program = release.DAEMON
+        recordings.start_together(others)
+        expect(f"format {release.LEVEL}" in _identity(node), _identity(node))
+        _expect_refused(node, "Stop all nodes")
 
 
 def test_a_single_node_is_finalized_unless_it_is_told_otherwise(cluster):

@@ -183,6 +183,12 @@ class HostCluster {
     command.value = value;
     return Write(std::move(command));
   }
+  // No hint spares a replica the read of a counter.
+  RpcResponse Add(const std::string& counter, std::size_t other_bytes = 0) {
+    return Write({.kind = CommandKind::kBatch,
+                  .ops = {{BatchOpKind::kAdd, counter, "1"},
+                          {BatchOpKind::kPut, "other", std::string(other_bytes, 'v')}}});
+  }
   RpcResponse Write(Command command) {
     return Await([&](KvShard& leader, RpcReply reply) {
       leader.Write(std::move(command), std::move(reply));

@@ -45,7 +45,7 @@ EDGES = {
     "consensus": {"public", "base"},
     "txn": {"public", "base", "api"},
     "store": {"public", "base", "upgrade", "api", "txn", "consensus"},
-    "rocks": {"public", "base", "api", "txn", "consensus", "store"},
+    "rocks": {"public", "base", "upgrade", "api", "txn", "consensus", "store"},
     "rebalance": {"public", "base", "upgrade", "api", "consensus"},
     "rebalance_main": {"public", "base", "api", "consensus", "rebalance"},
     "node": _NODE,

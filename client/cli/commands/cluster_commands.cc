@@ -7,13 +7,21 @@
 #include "client/cli/commands/snapshot_list.h"
 #include "client/cli/commands/who_answers.h"
 #include "client/cli/context.h"
+#include "kv/base/format_level.h"
 
 namespace decree::cli {
 namespace {
 
-constexpr char kUpgradeDue[] =
-    " (all nodes are upgraded; it rises within ten minutes unless --auto-finalize is off, or at "
-    "once with `decree upgrade finalize`)";
+// An unfinalized cluster of the previous release answers too, so that it can be finalized.
+const char* FormatLevelNote(const json::value& cluster) {
+  if (Number(cluster, "format_level") < kOldestLevel) {
+    return " (too old for this release: run `decree upgrade finalize` once all nodes run 0.7.0, or "
+           "stop all nodes and upgrade them)";
+  }
+  if (At(cluster, "upgrade_due") != true) return "";
+  return " (all nodes are upgraded; it rises within ten minutes unless --auto-finalize is off, or "
+         "at once with `decree upgrade finalize`)";
+}
 
 std::optional<json::value> Ask(Context& context, const char* target, int* exit) {
   const auto reply = context.db().Admin("GET", target, {}, context.timeout());
@@ -110,8 +118,7 @@ int ShowStatus(Context& context) {
     add("replica imbalance", FormatCount(100 * Number(*cluster, "spread")) +
                                  " % (max - min per disk, relative to the mean)");
   }
-  add("format level",
-      Field(*cluster, "format_level") + (At(*cluster, "upgrade_due") == true ? kUpgradeDue : ""));
+  add("format level", Field(*cluster, "format_level") + FormatLevelNote(*cluster));
   if (plain) add("cluster", Field(*cluster, "cluster_id"));  // a table has it as its heading
   if (Number(*cluster, "shards_compacting") > 0) {
     add("compacting", Field(*cluster, "shards_compacting") + " of the shards, after a split");

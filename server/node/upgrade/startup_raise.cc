@@ -36,7 +36,7 @@ NodeLevels RaisedLevels(NodeLevels stored, FormatLevel newest) {
   return {DECREE_BUG(RAISE_KEEPS_OLD_PEERS) ? kOldestLevel : newest, kOldestLevel};
 }
 
-void CheckNoOldPeerRuns(ControlContext& node, const ShardMap& map, NodeId self, FormatLevel level,
+void CheckNoOldPeerRuns(ControlContext& node, const ShardMap& map, NodeId self, NodeLevels stored,
                         std::function<void(Status)> done) {
   struct Round {
     std::size_t missing = 1;  // including the end of the loop below
@@ -51,12 +51,15 @@ void CheckNoOldPeerRuns(ControlContext& node, const ShardMap& map, NodeId self, 
     if (peer.node == self || peer.rpc.empty()) continue;
     ++round->missing;
     // The handshake tells, even if it then fails for lack of a common protocol.
-    const auto answered = [&node, round, finish_one, peer, level,
-                           cluster = map.cluster](const RpcResponse&) {
+    const auto answered = [&node, round, finish_one, peer, stored,
+                           cluster = map.cluster](const RpcResponse& response) {
       const std::optional<Hello> hello = node.transport->LastHelloFrom(peer.rpc);
-      if (hello && hello->cluster == cluster && hello->newest < node.config.newest_format_level) {
-        round->status = OldPeerRuns(peer, level);
-      }
+      const bool is_old =
+          hello && hello->cluster == cluster && hello->newest < node.config.newest_format_level;
+      // Raised directories do not prove that the finalization which raised them has succeeded.
+      const bool may_stay = stored.directories >= kOldestLevel && response.code == Errc::kOk &&
+                            response.info->format_level >= kOldestLevel;
+      if (is_old && !may_stay) round->status = OldPeerRuns(peer, stored.cluster);
       finish_one();
     };
     node.transport->CallAddress(node.control_executor(), peer.rpc, ReleaseProbe(), answered);

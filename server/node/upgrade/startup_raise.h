@@ -23,9 +23,10 @@ struct NodeLevels {
 // any metadata is. The result is then the same after a crash in between.
 NodeLevels RaisedLevels(NodeLevels stored, FormatLevel newest);
 
-// Dials each other node of `map` once. kImpossible names one that runs an earlier release, and the
-// right procedure. A node that does not answer passes, because safety does not depend on this.
-void CheckNoOldPeerRuns(ControlContext& node, const ShardMap& map, NodeId self, FormatLevel level,
+// For a node that RaisedLevels changes. Dials each other node of `map` once. kImpossible names one
+// that runs an earlier release and cannot be its peer, and the right procedure. A node that does
+// not answer passes, because safety does not depend on this.
+void CheckNoOldPeerRuns(ControlContext& node, const ShardMap& map, NodeId self, NodeLevels stored,
                         std::function<void(Status)> done);
 
 // kImpossible if the node at `address` says that its cluster is at a level that this release cannot

@@ -65,7 +65,7 @@ TEST_F(ClusterCompactionTest, ASecondRequestJoinsAndAddsItsShards) {
 TEST_F(ClusterCompactionTest, NamesEachReplicaThatWasNotCompacted) {
   MakeThreeCopies();
   responses_[NodeId{1}] = Progress({true, 1, 1, "the disk is full"});
-  responses_[NodeId{2}] = {.code = Errc::kInvalidArgument, .detail = "unknown method 12"};
+  responses_[NodeId{2}] = {.code = Errc::kStaleMap, .detail = "it is moving"};
   world_.down.insert(NodeId{3});
   EXPECT_EQ(Ask("POST", "compact?shard=0").status, 202U);
   const json::value finished = After(15s);
@@ -75,7 +75,7 @@ TEST_F(ClusterCompactionTest, NamesEachReplicaThatWasNotCompacted) {
   EXPECT_EQ(finished.at("problems"), json::parse(R"([
       {"node":1,"state":"failed","shards":[0],"detail":"the disk is full"},
       {"node":2,"state":"skipped","shards":[0],
-       "detail":"node 2 runs a release without compaction; upgrade it"},
+       "detail":"node 2 has not opened the replica: it is moving"},
       {"node":3,"state":"skipped","shards":[0],"detail":"node 3 is not responding"}])"));
 }
 

@@ -75,7 +75,7 @@ TEST_F(LentFilesTest, WhatAFollowerHasYetToApplyIsNoReasonToRefuse) {
   follower.cold = true;
   for (const bool backup : {true, false}) {
     cluster_.executor().RunFor(1s);
-    ASSERT_EQ(cluster_.Put(backup ? "one" : "another", "v").code, Errc::kOk);
+    ASSERT_EQ(cluster_.Add(backup ? "one" : "another").code, Errc::kOk);
     ASSERT_TRUE(cluster_.executor().RunUntil(waits)) << "it applies at once: this shows nothing";
     const Slot known = follower.host->replica().chosen();
     const SnapshotOpen open{follower.host->key(), ReplicaId{9}, true, {}, false, known};

@@ -71,11 +71,5 @@ TEST_F(ClockMonitorTest, DropsLateAnswersAndOldSamples) {
   EXPECT_FALSE(monitor_.Report().cluster.from_majority);
 }
 
-TEST_F(ClockMonitorTest, DoesNotWaitForNodesOfTheFirstRelease) {
-  Reply(2, Errc::kInvalidArgument);
-  Reply(3, Errc::kStaleMap);
-  EXPECT_TRUE(monitor_.Report().cluster.agreed());
-}
-
 }  // namespace
 }  // namespace decree::node

@@ -91,7 +91,6 @@ TEST_F(BackgroundCheckTest, DifferentSizesAtOneSlotAreComparedAtOnce) {
   Pass(30s);
   EXPECT_EQ(Marks(), 1);
   EXPECT_NE(check_.Differences()[ShardId{0}].find("node 2 bad"), std::string::npos);
-  EXPECT_TRUE(state()->differences().empty()) << "format level 1 cannot store it";
 }
 
 TEST_F(BackgroundCheckTest, ADifferenceOutlivesTheLeaderUntilAllReplicasAgree) {
@@ -135,13 +134,6 @@ TEST_F(BackgroundCheckTest, AMismatchReplacesAnOlderAlarmAndEndsOnlyWhenAllAreCo
   lost_rows.clear();
   Pass(2min);
   EXPECT_TRUE(state()->differences().empty());
-}
-
-TEST_F(BackgroundCheckTest, AReplicaOfAnEarlierReleaseIsStillCompared) {
-  without_key_counts = {NodeId{2}};
-  corrupted.insert(ReplicaId{2});
-  Pass(2min);
-  EXPECT_THAT(check_.Differences()[ShardId{0}], testing::HasSubstr("node 2 bad"));
 }
 
 TEST_F(BackgroundCheckTest, AReplicaWithFewerRowsIsNeverCalledIntact) {

@@ -143,7 +143,7 @@ class PlacementWorld : public PlacementPort {
   std::optional<CreateReplica> created;  // the last one that was asked for
   std::set<ReplicaId> corrupted;         // digest something else
   std::set<ReplicaId> lost_rows;         // store 5 keys but count 7
-  std::set<NodeId> without_key_counts;   // run a release before 0.7.0
+  std::set<NodeId> without_key_counts;   // as before the recount after a split
   std::map<ReplicaId, FetchPace> paces;  // what targets were told last
   double loss = 0;               // this share of the calls is lost, half of them after they ran
   std::set<Method> ignored;      // answered kOk, and nothing happens
@@ -276,11 +276,10 @@ class PlacementWorld : public PlacementPort {
     return response;
   }
   RpcResponse KeyCounts(NodeId node, const ModelShard& shard, ReplicaKey key) {
-    if (without_key_counts.contains(node)) return Say(Errc::kInvalidArgument);
     RpcResponse response = Status(node, shard, key, false);
     StatusWithKeyCounts answer{{}, *Decode<rebalance::ReplicaStatus>(response.body)};
     for (const rebalance::ReplicaDigest& digest : answer.status.digests) {
-      if (key.shard == kPlacementShard) continue;
+      if (key.shard == kPlacementShard || without_key_counts.contains(node)) continue;
       answer.counts.push_back({digest.slot, 7, lost_rows.contains(key.replica) ? 5U : 7U});
     }
     response.body = Encode(answer);

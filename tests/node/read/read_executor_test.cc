@@ -14,6 +14,7 @@ class ColdRowsTest : public ::testing::Test {
   using Answer = std::shared_ptr<std::optional<RpcResponse>>;
 
   ColdRowsTest() {
+    for (auto& [id, node] : cluster_.nodes()) node->config_.sessions.unscaled_depth = 0;
     cluster_.OpenVoters(3);
     Verdict(cluster_.Put("a", "1"));
     Verdict(cluster_.Put("b", "2"));
@@ -41,9 +42,13 @@ class ColdRowsTest : public ::testing::Test {
     cluster_.executor().RunFor(10ms);
     return answer;
   }
-  Answer StartPut(const std::string& key, const std::string& value) {
+  // With `old_value`, no hint spares the replicas the read. HintCollectorTest covers hints.
+  Answer StartPut(const std::string& key, const std::string& value,
+                  const char* old_value = nullptr) {
     Answer answer;
-    leader_->shard->Write({.key = key, .value = value}, Into(answer));
+    Command put{.key = key, .value = value};
+    if (old_value != nullptr) put.condition = {ConditionKind::kValueIs, 0, old_value};
+    leader_->shard->Write(put, Into(answer));
     cluster_.executor().RunFor(10ms);
     return answer;
   }
@@ -117,10 +122,10 @@ TEST_F(ColdRowsTest, AScanAndAMultiGetSeeOneState) {
 }
 
 TEST_F(ColdRowsTest, WritesWaitForTheOldRowAndStayInOrder) {
-  const Answer replaces = StartPut("a", "3");
+  const Answer replaces = StartPut("a", "3", "1");
   leader_->read_delay = 1ms;
   const Answer creates = StartPut("c", "4");
-  const Answer again = StartPut("a", "5");
+  const Answer again = StartPut("a", "5", "3");
   EXPECT_FALSE(replaces->has_value() || creates->has_value());
   EXPECT_EQ(leader_->host->replica().chosen().value, leader_->host->facts().applied.value + 3);
   EXPECT_FALSE(Verdict(Await(replaces)).created);
@@ -130,7 +135,7 @@ TEST_F(ColdRowsTest, WritesWaitForTheOldRowAndStayInOrder) {
 }
 
 TEST_F(ColdRowsTest, ALinearizableReadWaitsForChosenWrites) {
-  const Answer put = StartPut("a", "3");
+  const Answer put = StartPut("a", "3", "1");
   ASSERT_FALSE(put->has_value());
   EXPECT_EQ(ValueOf(cluster_.Get("a")), "3");
 }
@@ -185,7 +190,7 @@ TEST_F(ColdRowsTest, AFollowerThatFallsFarBehindStopsWaitingForItsReads) {
   HostNode& follower = cluster_.Follower();
   follower.read_delay = 1000s;
   follower.config_.flush_bytes = 10'000;
-  for (int i = 0; i < 100; ++i) Verdict(cluster_.Put(std::to_string(i), std::string(1000, 'v')));
+  for (int i = 0; i < 100; ++i) Verdict(cluster_.Add(std::to_string(i), 1000));
   cluster_.executor().RunFor(1s);
   const std::uint64_t behind = leader_->host->facts().keys - follower.host->facts().keys;
   EXPECT_GT(behind, 0U);
@@ -195,7 +200,7 @@ TEST_F(ColdRowsTest, AFollowerThatFallsFarBehindStopsWaitingForItsReads) {
 TEST_F(ColdRowsTest, ALeaderWhoseReadsHangTransfersLeadership) {
   leader_->read_delay = 1000s;
   const Answer get = StartGet("a");
-  const Answer put = StartPut("b", "3");
+  const Answer put = StartPut("b", "3", "2");
   cluster_.executor().RunFor(1s);
   EXPECT_TRUE(leader_->host->leading()) << "a slow read is no reason";
   cluster_.executor().RunFor(2s);

@@ -9,6 +9,7 @@
 #include "kv/base/format_level.h"
 #include "kv/base/ids.h"
 #include "kv/fs/files.h"
+#include "kv/upgrade/old_levels.h"
 
 namespace decree::store {
 
@@ -19,7 +20,8 @@ Result<std::unique_ptr<FileLock>> LockDirectory(Files& files, const std::string&
 struct DiskIdentity {
   Incarnation incarnation;
   bool fresh = false;  // the directory has yet to be furnished: then call ConfirmIdentity
-  FormatLevel format_level = kOldestLevel;
+  // A new directory shuts out no release until its node has a cluster.
+  FormatLevel format_level = kUnrecordedLevel;
 };
 
 // Reads the identity of a directory, or draws a new one if the directory is empty. kCorruption,

@@ -155,10 +155,10 @@ void Boot::Rejoin(const Identity& identity) {
   const NodeLevels stored = LoadLevels();
   if (catalogs_->Working().empty()) return Finish(*lost_disk_);
   const NodeLevels levels = RaisedLevels(stored, node_->config.newest_format_level);
-  if (levels.directories == stored.directories || !newest) {
+  if (levels == stored || stored.directories == node_->config.newest_format_level || !newest) {
     return Resume(identity, std::move(newest), served, levels);
   }
-  CheckNoOldPeerRuns(*node_, *newest, identity.node, stored.cluster,
+  CheckNoOldPeerRuns(*node_, *newest, identity.node, stored,
                      [=, self = shared_from_this()](const Status& alone) {
                        if (!alone) return self->Finish(alone.error());
                        self->Resume(identity, newest, served, levels);
@@ -191,6 +191,10 @@ NodeLevels Boot::LoadLevels() {
 }
 
 void Boot::SaveLevels(NodeLevels levels) {
+  if (const FormatLevel stored = LoadLevels().cluster; stored < levels.cluster) {
+    node_->Log(LogLevel::kInfo, "raising the data from format level " + std::to_string(stored) +
+                                    "; only a backup can undo that");
+  }
   OnEachDisk([&](Catalog& catalog) { return catalog.disk().RaiseFormatLevel(levels.directories); });
   OnEachDisk([&](Catalog& catalog) { return catalog.SaveFormatLevel(levels.cluster); });
 }
