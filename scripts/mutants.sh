@@ -138,7 +138,7 @@ declare -A tests=(
   [ALL_SHARDS_IGNORED]=${scenario/Split/Placement}ANodeWithAllShards*
   [RAISE_KEEPS_OLD_PEERS]=${node}FormatLevelTest.OldDataIsRaised*
   [PLACEMENT_NOT_RAISED]=${node}FormatUpgraderTest.*
-  [IDLE_SWEEP_NOT_ENDED]=${compaction}AnIdleShard*
+  [IDLE_SWEEP_NOT_ENDED]="$recorded.an_idle_shard"
   [FINALIZE_DOES_NOT_WAIT]=${node}FormatLevelTest.AnUpgradeIsFinalized*
   [HOT_TAG_IGNORED]=${planner}SplitsForLoadUnlessOneTagHasIt)
 

@@ -12,7 +12,7 @@ from load import Threads
 
 HTTP_FIRST = b"GET /livez HTTP/1.1\r\nHost: crowd\r\n\r\n"
 # A client's Hello (kv/api/hello.h) in its frame (kv/base/frame.h): it knows no cluster yet.
-NATIVE_FIRST = bytes.fromhex("444352310100000004000000f1b2e6742a4beb4e01010000")
+NATIVE_FIRST = bytes.fromhex("44435231010000000400000024d27f3e1737e31d08070000")
 _IN_A_ROW = 20
 _SLOW_FIRST = (b"PUT /v1/kv/slow HTTP/1.1\r\nX-Slow: ",  # which has no end,
                b"PUT /v1/kv/slow HTTP/1.1\r\nHost: crowd\r\nContent-Length: 1000\r\n\r\n")

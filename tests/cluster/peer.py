@@ -8,7 +8,7 @@ import struct
 _HELLO, _REQUEST, _CONSENSUS, _CLAIM = 1, 2, 4, 6  # frames
 _CREATE, _DESTROY = 19, 20  # calls
 _PREPARE = 2  # message
-_PROTOCOL = 7  # a new cluster admits no peer of an earlier one
+_PROTOCOL = 8  # a new cluster admits no peer of an earlier one
 
 _xxhash = ctypes.CDLL("libxxhash.so.0")
 _xxhash.XXH3_64bits.restype = ctypes.c_uint64

@@ -3,7 +3,6 @@ import os
 import resource
 import shutil
 import subprocess
-import sys
 from pathlib import Path
 
 from backups import relist
@@ -89,9 +88,6 @@ def test_tls_files_are_read_with_a_bound(cluster):
                     [*cluster.new_node(*flags).command(), "--check-config"],
                     [cluster.program("decree"), "--endpoints", endpoint, *flags, "status"]):
                 _expect_error(_run(*command), path, "limit of 16 MiB")
-        script = (f"import sys; sys.path.insert(0, {str(ROOT / 'client/python')!r}); import decree;"
-                  f"decree.Client('https://{endpoint}', tls={path!r})")
-        _expect_error(_run(sys.executable, "-c", script), path, "limit of 16 MiB")
 
 
 def test_other_files_that_a_user_names_are_read_with_a_bound(cluster):

@@ -81,9 +81,12 @@ def test_nodes_that_do_not_answer_are_named(cluster):
     """Even without a quorum of the placement group."""
     first, second, third = cluster.of(3, 4)
     first.set(rebalance="off")
-    for shard, node in enumerate(cluster.nodes):
-        run(cluster, "shard", "transfer-leader", shard, "--to", node.id)
-    wait_until("each node leads", lambda: [s["leader"] for s in cluster.shards()[:3]] == [1, 2, 3])
+
+    def each_leads():  # an election, or a transfer that was planned earlier, may undo one
+        for shard, node in enumerate(cluster.nodes):
+            cluster.cli("shard", "transfer-leader", str(shard), "--to", str(node.id))
+        return [shard["leader"] for shard in cluster.shards()[:3]] == [1, 2, 3]
+    wait_until("each node leads", each_leads)
     snapshot = take(first)
     second.kill()
     os.kill(third.process.pid, signal.SIGSTOP)

@@ -144,6 +144,14 @@ def _configure(cluster, name):
         expect(answer.status == status, f"{method} {key} as {role}: {answer}")
 
 
+def test_an_idle_shard_ends_its_sweep(cluster):
+    """Any write would end it too (U5)."""
+    expected = recordings.unpack("0.3.0-idle-sweep", cluster.folder)
+    cluster.new_node().start()
+    recordings.await_key_count(cluster, expected["keys"])
+    cluster.expect_equal_replicas()
+
+
 def _define(name, title, function, *arguments):
     def test(cluster):
         function(cluster, name, *arguments)

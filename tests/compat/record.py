@@ -23,7 +23,7 @@ sys.path.insert(0, str(ROOT / "tests" / "cluster"))
 import record_contents  # noqa: E402
 import record_load as steps  # noqa: E402
 import recordings  # noqa: E402
-from harness import Cluster, Failure, expect  # noqa: E402
+from harness import Cluster, Failure, expect, wait_until  # noqa: E402
 from machines import hurtable, set_faults  # noqa: E402
 
 # `founder` creates the cluster, and so sets its level. `release` then runs it.
@@ -31,6 +31,7 @@ Plan = collections.namedtuple("Plan", "release founder shards raises_placement",
 PLANS = {f"0.{n}.0": Plan(f"0.{n}.0", f"0.{n}.0", 64 if n == 5 else 4) for n in range(1, 8)} | {
     "0.7.0-placement-behind": Plan("0.7.0", "0.2.0", 4, raises_placement=False),
     "0.7.0-meta-behind": Plan("0.7.0", "0.6.0", 4, raises_placement=True)}
+IDLE_SWEEP = "0.3.0-idle-sweep"
 ATTEMPTS = 5
 _CLONE_NEWUTS = 0x04000000
 
@@ -189,6 +190,25 @@ def record(name, tools):
     print(f"{name}: {archive.stat().st_size >> 10} KiB, {expected['holds']}", flush=True)
 
 
+def record_idle_sweep(name, tools):
+    """One node without TTLs or transactions, so that nothing but the sweep makes a shard write."""
+    build, keys = build_of("0.3.0"), 20_000
+    with Cluster(tools) as cluster, tempfile.TemporaryDirectory() as folder:
+        cluster.outfit = lambda node: setattr(node, "program", f"{build}/decreed")
+        node = cluster.first(1)
+        done = cluster.cli("import", "--format", "tsv", "-", program=f"{build}/decree",
+                           stdin="".join(f"{i}\tv\n" for i in range(keys)).encode())
+        expect(done.returncode == 0, f"{done}")
+        node.call("POST", "/v1/admin/shards/0:split")
+        wait_until("it has split", lambda: len(cluster.shards()) == 2, 30, every=0.001)
+        sweeping = [shard["sweeping"] for shard in cluster.shards()]
+        node.kill()
+        expect(all(sweeping), "a sweep has ended")
+        os.rename(node.folder, Path(folder, "node1"))
+        Path(folder, "expected.json").write_text(json.dumps({"keys": keys}), "utf-8")
+        recordings.pack(folder, recordings.FOLDER / f"{name}.tar.xz")
+
+
 def hide_host_name():
     """RocksDB writes it into every table."""
     if ctypes.CDLL("libc.so.6").unshare(_CLONE_NEWUTS) != 0:
@@ -199,14 +219,16 @@ def hide_host_name():
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--build", required=True, help="a build with the target test_processes")
-    parser.add_argument("names", nargs="+", choices=PLANS, metavar="NAME", help=", ".join(PLANS))
+    names = [*PLANS, IDLE_SWEEP]
+    parser.add_argument("names", nargs="+", choices=names, metavar="NAME", help=", ".join(names))
     options = parser.parse_args()
     hide_host_name()
     for name in options.names:
         for _ in range(ATTEMPTS):  # what a kill leaves behind is a matter of chance
             try:
                 with recordings.own_network():
-                    record(name, os.path.abspath(options.build))
+                    recorder = record_idle_sweep if name == IDLE_SWEEP else record
+                    recorder(name, os.path.abspath(options.build))
                 break
             except Failure as failure:
                 print(f"{name}: {failure}", flush=True)

@@ -5,7 +5,6 @@
 #include <string>
 
 #include "kv/api/transaction.h"
-#include "kv/base/mark.h"
 #include "kv/state/kv_rows.h"
 #include "tests/sim/scenarios/scenario_fixture.h"
 #include "tests/sim/workload/shard_copy.h"
@@ -76,16 +75,6 @@ TEST_F(CompactionScenarioTest, ABackupFromBeforeTheSplitHasBothHalves) {
   ASSERT_TRUE(rows);
   EXPECT_EQ(store::ReadFacts(*rows)->value_or(store::MachineFacts()).split.range.depth, 0U);
   for (int i = 0; i < keys_; ++i) ASSERT_TRUE(*rows->Get(store::DataKey(std::to_string(i)))) << i;
-}
-
-// Like the shards of old releases, one that was never written does not know its limits (U5).
-TEST_F(CompactionScenarioTest, AnIdleShardEndsItsSweep) {
-  FormSlow();
-  Split();
-  world_.RunFor(20 * kSeconds);
-  EXPECT_TRUE(MarksReached().at("sweep_ended_by_the_upgrade"));
-  const auto again = cluster_->Admin(1, "POST", "/v1/admin/shards/0:split");
-  EXPECT_EQ(again.value().status, 202U) << again->body;
 }
 
 }  // namespace
