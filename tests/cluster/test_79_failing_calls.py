@@ -260,3 +260,12 @@ def test_a_passing_read_error_in_a_compaction_leaves_the_only_copy_working(clust
         wait_until("a compaction", lambda: cluster.cli("compact").returncode == 0, 60)
         wait_until("a check", lambda: cluster.cli("check").returncode == 0, 60)
         store.expect_unharmed()
+
+
+def test_a_checkpoint_does_not_depend_on_a_look_for_archived_logs(cluster):
+    store = _Store(cluster)
+    node = cluster.first(1)
+    store.load()
+    with store.calls[node].failing("stat", errno.ENOMEM, suffix="/archive"):
+        take_backup(cluster, store.new_path())
+    store.expect_unharmed()

@@ -14,7 +14,6 @@ class ColdRowsTest : public ::testing::Test {
   using Answer = std::shared_ptr<std::optional<RpcResponse>>;
 
   ColdRowsTest() {
-    for (auto& [id, node] : cluster_.nodes()) node->config_.sessions.unscaled_depth = 0;
     cluster_.OpenVoters(3);
     Verdict(cluster_.Put("a", "1"));
     Verdict(cluster_.Put("b", "2"));
@@ -177,7 +176,8 @@ TEST_F(ColdRowsTest, ASplitRefusesAPendingReadAndAWaitingPinAtOnce) {
 
 TEST_F(ColdRowsTest, TheQueueOfReadsIsBounded) {
   int refused = 0;
-  for (int i = 0; i < 4100; ++i) {
+  const std::uint64_t limit = leader_->shard->machine().quotas().scale * 4096;
+  for (std::uint64_t i = 0; i < limit + 4; ++i) {
     leader_->shard->reads().Read(ReadRequest{"a"},
                                  [&](const RpcResponse& r) { refused += r.code == Errc::kBusy; });
   }

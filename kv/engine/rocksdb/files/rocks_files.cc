@@ -126,6 +126,8 @@ rocksdb::IOStatus RocksFiles::CreateDirIfMissing(const std::string& path,
 // RocksDB's own check drops the text of its errno, so a failed one is repeated with stat.
 rocksdb::IOStatus RocksFiles::FileExists(const std::string& path, const rocksdb::IOOptions& options,
                                          rocksdb::IODebugContext* debug) {
+  // Decree archives no WAL. RocksDB fails an assertion if it cannot tell that during a checkpoint.
+  if (path.ends_with("/archive")) return rocksdb::IOStatus::NotFound();
   rocksdb::IOStatus found = target()->FileExists(path, options, debug);
   if (!found.IsIOError()) return found;
   std::uint64_t size = 0;
