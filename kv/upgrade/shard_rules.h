@@ -25,8 +25,8 @@ inline SlotRules RulesOfSlot(std::uint8_t payload_format) {
       .begins_apply_hash =
           payload_format >= kHashedPayloadFormat || DECREE_BUG(OLD_SLOT_BEGINS_HASH),
       .opens_implicit_sessions =
-          payload_format >= kLevel5PayloadFormat &&
-          !(payload_format == kLevel5PayloadFormat && DECREE_BUG(OLD_SLOT_OPENS_NO_SESSION)),
+          payload_format > kLevel5PayloadFormat ||
+          (payload_format == kLevel5PayloadFormat && !DECREE_BUG(OLD_SLOT_OPENS_NO_SESSION)),
       .spills_sessions =
           payload_format >= kLevel6PayloadFormat || DECREE_BUG(OLD_SLOT_SPILLS_SESSIONS),
   };

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "kv/api/limits.h"
 #include "kv/routing/read_snapshots.h"
 #include "tests/api/caller_fixture.h"
 

@@ -129,7 +129,8 @@ def test_the_new_package_passes_the_released_tests(cluster):
     shutil.copytree(ROOT / "client/python", root / "client/python")
     shutil.copy(ROOT / "CMakeLists.txt", root)  # A test compares the package's version with it.
     for module in root.glob("tests/python/test_*.py"):
-        text = module.read_text()
+        # Its manual names only an SSLContext.
+        text = module.read_text().replace("tls=authority.cert,", "tls=authority.context(),")
         private = [test.name for test in ast.parse(text).body
                    if isinstance(test, ast.FunctionDef) and test.name.startswith("test_")
                    and re.search(r"\b(decree|db)\._[a-z]", ast.unparse(test))]

@@ -20,26 +20,26 @@ inline constexpr std::uint32_t kAutoShards = UINT32_MAX;
 struct NodeOptions {  // only `dirs` is needed
   // One directory a disk, created if absent; at least one. A directory belongs to one node of one
   // cluster and to one process at a time.
-  std::vector<std::string> dirs{};
+  std::vector<std::string> dirs = {};
 
   // host:port for other nodes and native clients (decreed: 127.0.0.1:4740). Needed by a node that
   // joins or is to be joined. Port 0: the kernel chooses, see Node::rpc_port.
-  std::optional<std::string> listen{};
+  std::optional<std::string> listen = {};
   // host:port of the REST door. Unset: none.
-  std::optional<std::string> http{};
+  std::optional<std::string> http = {};
   // host:port for administration alone: /v1/admin, /metrics and the dashboard, which `http` serves
   // no more then. Unset: `http` serves them.
-  std::optional<std::string> admin_http{};
+  std::optional<std::string> admin_http = {};
   // What others dial, if that is not the bound address (or, of 0.0.0.0, the machine's first one).
-  std::string advertise{};
-  std::string advertise_http{};
+  std::string advertise = {};
+  std::string advertise_http = {};
   // PEM files: the certificate of this node, its key, and who signs those of others. With the first
   // two the ports speak TLS; with the third whoever comes must show a certificate, or a token of
   // `auth_file`. docs/security.md says who may do what.
-  std::string tls_cert{};
-  std::string tls_key{};
-  std::string tls_ca{};
-  std::string auth_file{};
+  std::string tls_cert = {};
+  std::string tls_key = {};
+  std::string tls_ca = {};
+  std::string auth_file = {};
   // Addresses other than loopback are refused without TLS and a way to know who comes, unless this
   // is set.
   bool insecure = false;
@@ -64,7 +64,7 @@ struct NodeOptions {  // only `dirs` is needed
 
   // `listen` addresses of other nodes. Empty with empty directories: a new cluster of one node,
   // which needs Node::Init if other machines can reach it.
-  std::vector<std::string> join{};
+  std::vector<std::string> join = {};
   // How long Open waits to be taken in by one of them. Zero: as long as it takes.
   std::chrono::milliseconds join_timeout{60'000};
   // New cluster only: number of shards (a power of two, 1..4096) and wanted copies of each. A shard
@@ -74,8 +74,8 @@ struct NodeOptions {  // only `dirs` is needed
   std::uint32_t shards = 64;
   std::uint32_t replicas = 3;
 
-  std::string name{};  // empty: "node-<id>"
-  std::string zone{};  // copies of a shard go to different zones where they can
+  std::string name = {};  // empty: "node-<id>"
+  std::string zone = {};  // copies of a shard go to different zones where they can
   // Threads that hold the shards. 0: half of the cores, at least one; the rest is for the disks,
   // the kernel's network and whoever asks. A machine that does nothing else may take all.
   std::size_t workers = 0;
@@ -88,8 +88,8 @@ struct NodeOptions {  // only `dirs` is needed
   // At most once, from any thread, with the reason: the node has stopped by itself because going on
   // could lose data (its last disk failed, or a check of its own found a bug), or because it was
   // removed. Calls fail from then on. Do not destroy the node inside the callback.
-  std::function<void(const std::string& reason)> on_fatal{};
-  LogSink log{};  // from any thread; empty: nothing is logged
+  std::function<void(const std::string& reason)> on_fatal = {};
+  LogSink log = {};  // from any thread; empty: nothing is logged
   // Requests that take longer are logged, with what took their time, but no keys. 0: none.
   std::chrono::milliseconds slow_request{1000};
   // New cluster only: its format level. 0 selects the newest, and 7 lets nodes of release 0.7.0
@@ -102,10 +102,10 @@ struct NodeOptions {  // only `dirs` is needed
   // Host names that HTTP requests may use, such as "kv.example.com" or "*.example.com". Others get
   // 403, which prevents DNS rebinding. IP addresses, names without a dot and the `advertise_http`
   // name are always allowed. Empty: any name is allowed.
-  std::vector<std::string> allowed_hosts{};
+  std::vector<std::string> allowed_hosts = {};
   // Origins of web pages that may use the HTTP data API, such as "https://app.example.com". They
   // can never use the admin API. Empty: only the node's own pages.
-  std::vector<std::string> cors_origins{};
+  std::vector<std::string> cors_origins = {};
   // New cluster only: this many nodes with empty directories and the same `join` list, which may
   // include their own addresses, form one cluster. Open waits for them, up to `join_timeout`.
   std::uint32_t bootstrap_expect = 0;
@@ -120,7 +120,7 @@ struct NodeOptions {  // only `dirs` is needed
   // Scheduled backups, which the placement leader makes; use the same values on every node. The
   // location is s3://BUCKET/PATH or file:///PATH (docs/scheduled-backups.md). Empty: none. Open
   // reads the AWS_ environment variables.
-  std::string backup_to{};
+  std::string backup_to = {};
   std::chrono::milliseconds backup_every = std::chrono::minutes(5);
   // Every backup is kept for so long, which is at least a day.
   std::chrono::milliseconds backup_keep_all = std::chrono::days(1);

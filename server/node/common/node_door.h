@@ -34,7 +34,8 @@ class NodeDoor {
                      std::function<void(AdminResponse)> done) = 0;
   virtual void Figures(std::function<void(const NodeFigures&)> done) = 0;
   virtual NodeId id() const = 0;
-  virtual ClusterId cluster() const = 0;  virtual bool ready() const = 0;
+  virtual ClusterId cluster() const = 0;
+  virtual bool ready() const = 0;
   // While true, the listeners refuse the data requests of clients.
   virtual bool AwaitsRestore() const { return false; }
   virtual void CheckStrictReadiness(ReadinessScope /*scope*/,

@@ -9,8 +9,8 @@
 #include "server/node/control/placement/placement_service.h"
 #include "server/node/control/placement/relay.h"
 #include "server/node/control/replica_manager.h"
-#include "server/node/upgrade/format_keeper.h"
 #include "server/node/health/peer_monitor.h"
+#include "server/node/upgrade/format_keeper.h"
 #include "server/node/worker/worker_listener.h"
 
 namespace decree::node {

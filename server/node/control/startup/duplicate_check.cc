@@ -77,7 +77,8 @@ void DuplicateCheck::CheckReport(const rebalance::NodeRecord& registered,
 void DuplicateCheck::Probe(const rebalance::NodeRecord& record, std::string body, Found found) {
   node_.transport->CallAddress(
       node_.control_executor(), record.rpc,
-      {Method::kGather, kPlacementShard, kDuplicateProbeMs, body.empty() ? "probe" : body},
+      {Method::kGather, kPlacementShard, kDuplicateProbeMs,
+       body.empty() ? "probe" : std::move(body)},
       [this, disks = record.disks, found = std::move(found)](const RpcResponse& response) {
         const auto answer = DecodeExtended<GatherResponse>(response);
         const bool same =
