@@ -300,7 +300,7 @@ std::string ReplicaTable::DescribeClosedDisks() const {
 }
 
 bool ReplicaTable::IsClosedByDamage(ShardId shard) const {
-  return repairs_.DamageOf(shard) != nullptr && !FindShard(shard);
+  return (repairs_.DamageOf(shard) != nullptr || !closed_disks_.empty()) && !FindShard(shard);
 }
 
 void ReplicaTable::ForEach(const std::function<void(ShardReplica&)>& visit) const {
