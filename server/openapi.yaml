@@ -14,9 +14,9 @@ info:
     A token can be limited to a key prefix.
     With a separate admin address (`decreed --admin-http`), `/v1/admin/...`, `/metrics` and
     the dashboard are served only there, and keys only on the data address; the wrong address
-    returns 404 with the code `no_such_route`. With `decreed --allowed-hosts`, a request for another
-    host name returns 403. A `Warning` header says that part of a request was ignored.
-    In a JSON request body, null means that a field is not set, and a Content-Encoding such as gzip
+    returns 404 with the code `no_such_route`. A request for a host name that `decreed --allowed-hosts`
+    does not allow returns 403. A `Warning` header says that part of a request was ignored.
+    In a JSON request body, null means that a field is not set. A body with a Content-Encoding
     returns 415. A duration has one or more parts with the units ms, s, m, h and d, such as `500ms`
     or `1h30m`. Web pages of the origins in `decreed --cors-origins` may use the routes with the tag
     `data`; their OPTIONS preflight returns 204 and needs no token.
@@ -63,7 +63,7 @@ paths:
       tags: [data]
       operationId: putKey
       summary: Write a value of up to 1 MiB
-      description: The body is stored as sent. Content-Type and Content-Encoding are neither applied nor kept.
+      description: The body is stored as sent. Its Content-Type is not kept.
       parameters:
         - {$ref: '#/components/parameters/ttl'}
         - {$ref: '#/components/parameters/ifMatch'}
@@ -90,6 +90,7 @@ paths:
         '411': {$ref: '#/components/responses/Problem'}
         '412': {$ref: '#/components/responses/PreconditionFailed'}
         '413': {$ref: '#/components/responses/Problem'}
+        '415': {$ref: '#/components/responses/Problem'}
         '422': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
     delete:

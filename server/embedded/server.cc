@@ -501,6 +501,8 @@ Result<std::unique_ptr<Server>> Server::Create(ServerOptions options) {
   }
   auto guard = Guard::Open(TlsFilesOf(options), options.auth_file, options.log);
   if (!guard) return guard.error();
+  // A page that rebinds its name to this node has no credentials, so only an open node is at risk.
+  if (options.allowed_hosts.empty() && !(*guard)->closed()) options.allowed_hosts = {"localhost"};
   (*guard)->allowed_hosts = *AllowedHosts::Parse(options.allowed_hosts);
   auto impl = std::make_unique<Impl>(std::move(options), recent, std::move(*guard));
   status = impl->OpenDisks();

@@ -226,9 +226,9 @@ constexpr Setting kNodeSettings[] = {
     {"insecure", kField<&NodeOptions::insecure, Switch>, "", "Security",
      "Allow non-loopback addresses without TLS and authentication."},
     {"allowed-hosts", kField<&NodeOptions::allowed_hosts, List>, "NAME,...", "Security",
-     "Refuse HTTP requests for other host names, which prevents DNS rebinding. *.example.com "
-     "matches subdomains. IP addresses, names without a dot and the --advertise-http name are "
-     "always allowed. By default, any name is allowed."},
+     "Host names that HTTP requests may use. *.example.com matches subdomains, and * any name. IP "
+     "addresses, names without a dot and the --advertise-http name are always allowed. By default, "
+     "other names are allowed only with authentication."},
     {"cors-origins", kField<&NodeOptions::cors_origins, List>, "ORIGIN,...", "Security",
      "Let web pages of these origins, such as https://app.example.com, use the data API. They "
      "can never use the admin API. By default, no other origin is allowed."},

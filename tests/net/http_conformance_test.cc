@@ -37,13 +37,16 @@ TEST_F(HttpConformanceTest, AFragmentNeverChangesAnotherKey) {
   EXPECT_TRUE(Has(read.Field("Warning").value_or(""), "%23"));
 }
 
-TEST_F(HttpConformanceTest, AnEncodedBodyOrAMalformedHostIsServedWithAWarning) {
+TEST_F(HttpConformanceTest, AnEncodedBodyIsRefused) {
   const Answer put = Ask("PUT", "/v1/kv/a", "Content-Encoding: gzip\r\n", "packed");
-  EXPECT_EQ(put.status, 201);
-  EXPECT_TRUE(Has(put.Field("Warning").value_or(""), "Content-Encoding"));
-  const Answer read = Ask("GET", "/v1/kv/a");
-  EXPECT_EQ(read.body, "packed");
-  EXPECT_EQ(read.Field("Warning"), std::nullopt);
+  EXPECT_EQ(put.status, 415);
+  EXPECT_EQ(put.Field("Accept-Encoding"), "identity");
+  EXPECT_EQ(Ask("GET", "/v1/kv/a").status, 404);
+  EXPECT_EQ(Ask("POST", "/v1/batch", "Content-Encoding: br\r\n", R"({"ops":[]})").status, 415);
+  EXPECT_EQ(Ask("PUT", "/v1/kv/a", "Content-Encoding: identity\r\n", "plain").status, 201);
+}
+
+TEST_F(HttpConformanceTest, AMalformedHostIsServedWithAWarning) {
   const Answer odd = Exchange("GET /livez HTTP/1.1\r\nHost: a b/c\r\n\r\n", 1).at(0);
   EXPECT_EQ(odd.status, 200);
   EXPECT_TRUE(Has(odd.Field("Warning").value_or(""), "Host"));

@@ -35,7 +35,6 @@ NodeOptions OptionsOf(const DevArgs& args, const std::string& data, const Nodes&
   };
   options.listen = address(args.port);
   options.http = address(args.http_port);
-  options.allowed_hosts = {"localhost"};
   options.cors_origins = args.cors_origins;
   options.shards = args.shards;
   options.workers = 1;

@@ -101,7 +101,7 @@ struct NodeOptions {  // only `dirs` is needed
   std::uint64_t memory_bytes = 0;
   // Host names that HTTP requests may use, such as "kv.example.com" or "*.example.com". Others get
   // 403, which prevents DNS rebinding. IP addresses, names without a dot and the `advertise_http`
-  // name are always allowed. Empty: any name is allowed.
+  // name are always allowed. Empty: only those, or any name if the node demands credentials.
   std::vector<std::string> allowed_hosts = {};
   // Origins of web pages that may use the HTTP data API, such as "https://app.example.com". They
   // can never use the admin API. Empty: only the node's own pages.

@@ -139,9 +139,8 @@ void HttpParser::on_field_impl(Field field, string_view name, string_view value,
       if (value.find("text/event-stream") != string_view::npos) request_.accepts_events = true;
       break;
     case Field::content_encoding:
-      if (!boost::beast::iequals(value, "identity")) {
+      if (!value.empty() && !boost::beast::iequals(value, "identity")) {
         request_.content_encoding = text();
-        Warn("Content-Encoding is ignored: the body is not decoded, and the header is not stored");
       }
       break;
     case Field::if_match:

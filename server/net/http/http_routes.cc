@@ -51,17 +51,20 @@ HttpResponse FromAdmin(AdminResponse answer) {
   return response;
 }
 
+// Storing the encoded bytes would change the value, because the header is not kept with it.
+std::optional<HttpResponse> WrongEncoding(const HttpRequest& request) {
+  if (request.content_encoding.empty() || request.body.empty()) return std::nullopt;
+  HttpResponse response = ToResponse(
+      {415, "unsupported_media_type",
+       "Content-Encoding " + request.content_encoding +
+           " is not supported; send the body unencoded, or omit the header to store these bytes"});
+  response.AddField("Accept-Encoding", "identity");
+  return response;
+}
+
 // A body that says it is something else than JSON. Clients that were not told call it a form (curl)
 // or plain text (fetch), and mean it well.
 std::optional<HttpResponse> WrongType(const HttpRequest& request) {
-  // Release 0.1.0 served plain JSON whatever encoding it claimed.
-  const std::string_view body = WithoutByteOrderMark(request.body);
-  const std::size_t first = body.find_first_not_of(" \t\r\n");
-  if (!request.content_encoding.empty() && first != body.npos && body[first] != '{') {
-    return ToResponse({415, "unsupported_media_type",
-                       "Content-Encoding " + request.content_encoding +
-                           " is not supported; send the body uncompressed"});
-  }
   if (request.body.empty() || !request.content_type) return std::nullopt;
   std::string_view type = *request.content_type;
   type = type.substr(0, type.find_first_of("; \t"));
@@ -170,6 +173,7 @@ HttpRoutes::HttpRoutes(Runtime& runtime, NodeDoor& door)
 
 std::uint64_t HttpRoutes::Handle(std::size_t worker, HttpRequest&& request, HttpDone done) {
   if (auto wrong = WrongCluster(request, cluster())) return Refuse(done, Signed(std::move(*wrong)));
+  if (auto wrong = WrongEncoding(request)) return Refuse(done, Signed(std::move(*wrong)));
   const auto target = ParseTarget(request.target);
   const std::string_view path = target ? std::string_view(target->path) : std::string_view();
   if (target && !WrongPort(request.part, path)) {

@@ -18,7 +18,6 @@ HttpResponse FileResponse(const HttpRequest& request, const UiFile& file) {
   HttpResponse response;
   response.AddField("Cache-Control", "no-cache");  // kept, but asked about: a node may be upgraded
   response.AddField("Content-Security-Policy", kPolicy);
-  response.AddField("X-Content-Type-Options", "nosniff");
   response.AddField("Referrer-Policy", "no-referrer");
   response.content_type = file.content_type;
   response.body = file.body;
