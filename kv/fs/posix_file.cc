@@ -17,6 +17,7 @@
 #include "kv/base/host_process.h"
 #include "kv/fs/error_class.h"
 #include "kv/fs/file_removal.h"
+#include "kv/fs/private_mode.h"
 
 namespace decree::store {
 namespace {
@@ -171,15 +172,15 @@ class PosixFiles : public Files {
   Result<std::unique_ptr<File>> Open(const std::string& path, File::Mode mode) override {
     // Opening a FIFO would wait for a writer. A regular file only has to wait for another
     // program's lease to end.
-    int fd = ::open(path.c_str(), Flags(mode) | O_NONBLOCK | O_NOCTTY, 0644);
-    if (fd < 0 && errno == EWOULDBLOCK) fd = ::open(path.c_str(), Flags(mode), 0644);
+    int fd = ::open(path.c_str(), Flags(mode) | O_NONBLOCK | O_NOCTTY, kPrivateFileMode);
+    if (fd < 0 && errno == EWOULDBLOCK) fd = ::open(path.c_str(), Flags(mode), kPrivateFileMode);
     if (fd < 0) return SystemError("open", path, errno);
     return std::unique_ptr<File>(std::make_unique<PosixFile>(fd, path));
   }
 
   Result<std::unique_ptr<FileLock>> Lock(const std::string& path) override {
-    const int fd =
-        OpenForThisProcess([&] { return ::open(path.c_str(), Flags(File::Mode::kCreate), 0644); });
+    const int fd = OpenForThisProcess(
+        [&] { return ::open(path.c_str(), Flags(File::Mode::kCreate), kPrivateFileMode); });
     if (fd < 0) return SystemError("open", path, errno);
     auto lock = std::make_unique<PosixLock>(fd);
     if (::flock(fd, LOCK_EX | LOCK_NB) == 0) return std::unique_ptr<FileLock>(std::move(lock));
@@ -201,7 +202,7 @@ class PosixFiles : public Files {
   }
 
   Status MakeDirectory(const std::string& path) override {
-    if (::mkdir(path.c_str(), 0755) == 0) return {};
+    if (::mkdir(path.c_str(), kPrivateDirectoryMode) == 0) return {};
     if (errno != EEXIST) return SystemError("mkdir", path, errno);
     std::error_code ignored;
     if (!fs::is_directory(path, ignored)) return SystemError("mkdir", path, ENOTDIR);

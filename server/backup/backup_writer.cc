@@ -76,15 +76,6 @@ Status CheckPlace(store::Files& files, const std::string& directory) {
                directory + " is not empty and is not a backup; choose an empty directory");
 }
 
-// A new one is its owner's alone, where the file system knows owners: no token guards a backup.
-Status MakePlace(store::Files& files, const std::string& directory) {
-  const bool fresh = !store::MayExist(files, directory);
-  const Status made = store::MakeDirectories(files, directory);
-  std::error_code ignored;
-  if (fresh) std::filesystem::permissions(directory, std::filesystem::perms::owner_all, ignored);
-  return made;
-}
-
 std::uint64_t NowMs() {
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   return static_cast<std::uint64_t>(
@@ -268,7 +259,7 @@ Result<std::unique_ptr<BackupWriter>> BackupWriter::Begin(const BackupOptions& o
   auto base = FindBase(files, impl->options);
   if (!base) return base.error();
   impl->base = std::move(*base);
-  if (Status made = MakePlace(files, directory); !made) return made.error();
+  if (Status made = store::MakeDirectories(files, directory); !made) return made.error();
   auto lock = files.Lock(directory + backup::kUnfinished);
   if (!lock) return lock.error();
   impl->lock = std::move(*lock);

@@ -11,6 +11,7 @@
 #include "kv/engine/rocksdb/disk/file_disk.h"
 #include "kv/engine/rocksdb/disk/offline_file_disk.h"
 #include "kv/fs/file_limit.h"
+#include "kv/fs/private_mode.h"
 #include "server/net/acceptor.h"
 #include "server/net/address.h"
 #include "server/node/control/startup/metadata_check.h"
@@ -102,6 +103,14 @@ Status CheckNoStoreExists(const std::vector<std::string>& dirs) {
   return {};
 }
 
+// Earlier releases left these open to all users. The directory itself may be a mount point that
+// others use too.
+void MakeRowsPrivate(const std::string& path) {
+  for (const char* part : {"/log", "/meta", "/rows", "/staging", "/evidence", "/damaged"}) {
+    store::MakePrivate(path + part);
+  }
+}
+
 // What opens is used; the node decides whether it can do without the rest. A directory that another
 // process uses, or a newer Decree has used, is no broken disk but a mistake, and so are too few
 // open files.
@@ -120,6 +129,7 @@ Status OpenEachDirectory(const std::vector<std::string>& paths, const ServerOpti
     disk.log = options.log;
     auto opened = store::OpenFileDisk(std::move(disk));
     if (opened) {
+      MakeRowsPrivate(path);
       directories.disks.push_back(std::move(*opened));
     } else if (opened.error() == Errc::kLocked || opened.error() == Errc::kBusy ||
                opened.error() == Errc::kImpossible) {

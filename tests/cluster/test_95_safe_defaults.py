@@ -1,5 +1,7 @@
 """Without any option, nothing reaches a stranger, and an empty value changes nothing."""
 import gzip
+import os
+from pathlib import Path
 
 from credentials import bearer, with_tokens
 from harness import expect
@@ -34,3 +36,35 @@ def test_an_encoded_value_is_not_stored(cluster):
     node = cluster.first(1)
     answer = node.call("PUT", "/v1/kv/k", gzip.compress(b"v"), {"Content-Encoding": "gzip"})
     expect(answer.status == 415 and node.call("GET", "/v1/kv/k").status == 404, f"{answer}")
+
+
+def _open_to_others(*paths):
+    return [str(path) for path in paths if path.exists() and path.stat().st_mode & 0o077]
+
+
+def test_rows_are_private_wherever_they_are_written(cluster):
+    os.umask(0o022)
+    node = cluster.first(2)
+    cluster.cli("put", "k", "secret")
+    out = Path(cluster.path("out"))
+    (out / "existing").mkdir(parents=True)
+    for command in (("compact",), ("backup", out / "existing"), ("backup", out / "new"),
+                    ("backup", f"file://{out}/location"), ("export", out / "all.jsonl"),
+                    ("export", out / "all.csv.gz")):
+        done = cluster.cli(*map(str, command))
+        expect(done.returncode == 0, f"{done}")
+    node.terminate()
+    data = Path(node.folder)
+    found = _open_to_others(data, *data.rglob("*"), *out.rglob("*"))
+    expect(found == [str(out / "existing")] and any(data.rglob("*.sst")), f"{found}")
+
+
+def test_a_start_closes_the_directories_of_an_earlier_release(cluster):
+    node = cluster.first(1)
+    node.terminate()
+    parts = [path for path in Path(node.folder).iterdir() if path.is_dir()]
+    for path in (node.folder, *parts):
+        os.chmod(path, 0o755)
+    node.start()
+    expect(len(parts) >= 3 and not _open_to_others(*parts), f"{_open_to_others(*parts)}")
+    expect(_open_to_others(Path(node.folder)), "the mode of the user's own directory has changed")

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/bulk/start_operation.h"
+#include "client/cli/bulk/file_access.h"
 #include "client/cli/output.h"
 #include "client/src/call.h"
 #include "client/src/snapshot_backend.h"
@@ -49,7 +50,10 @@ Result<std::unique_ptr<ExportSnapshot>> ExportSnapshot::Take(const Client& db,
       bulk::StartOperation(db, TakeSnapshotOperation({.prefix = prefix}, timeout)).get();
   if (taken.code != Errc::kOk) return detail::ToError(taken);
   auto snapshot = std::make_unique<ExportSnapshot>(db, taken.snapshot, id_file);
-  if (id_file.empty() || std::ofstream(id_file) << taken.snapshot->ToText() << '\n' << std::flush) {
+  if (id_file.empty()) return snapshot;
+  if (Descriptor(CreateNewFile(id_file)).valid() && std::ofstream(id_file)
+                                                        << taken.snapshot->ToText() << '\n'
+                                                        << std::flush) {
     return snapshot;
   }
   snapshot->Release();

@@ -16,7 +16,7 @@ Status RejectSpecialFile(const std::string& path) {
 
 int CreateNewFile(const std::string& path) {
   unlink(path.c_str());
-  return open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+  return open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR);
 }
 
 Status ReplaceDurably(const Descriptor& file, const std::string& path, const std::string& target) {

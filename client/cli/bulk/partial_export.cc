@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -47,8 +48,11 @@ Status LockPartialFile(const Descriptor& file, const std::string& path) {
 
 PartialExport::PartialExport(std::string path)
     : path_(std::move(path)),
-      file_(open(path_.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644)),
-      locked_(LockPartialFile(file_, path_)) {}
+      file_(open(path_.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, S_IRUSR | S_IWUSR)),
+      locked_(LockPartialFile(file_, path_)) {
+  // It may have existed. Some file systems have no permissions to set.
+  if (locked_) fchmod(file_.get(), S_IRUSR | S_IWUSR);
+}
 
 // Reads from the start, because only that tells whether a line break in CSV is within quotes.
 Result<std::string> PartialExport::TruncateToLastRecord(RecordFormat format) const {

@@ -33,6 +33,8 @@ class Bundle {
     }
     fs::create_directories(folder_, failed);
     if (failed) return Error(Errc::kIo, folder_.string() + ": " + failed.message());
+    // Some file systems have no permissions to set.
+    fs::permissions(folder_, fs::perms::owner_all, failed);
     Write("about.txt", About());
     json::value nodes;
     for (const auto& [name, target] : kFacts) {

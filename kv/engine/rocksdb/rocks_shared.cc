@@ -22,6 +22,7 @@
 #include "kv/engine/rocksdb/files/nonblocking_files.h"
 #include "kv/engine/rocksdb/files/replica_files.h"
 #include "kv/engine/rocksdb/files/rocks_files.h"
+#include "kv/engine/rocksdb/files/rocks_private_files.h"
 #include "kv/engine/rocksdb/files/rocks_reserve_files.h"
 #include "kv/engine/rocksdb/integrity/rocks_checksum.h"
 #include "kv/engine/rocksdb/integrity/rocks_verify.h"
@@ -51,7 +52,7 @@ std::shared_ptr<rocksdb::Env> OwnEnv(std::shared_ptr<rocksdb::FileSystem> files,
                                      std::shared_ptr<RocksThreads> threads) {
   if (options.reserve)
     files = RocksFilesWithReserve(files, options.reserve, tables, options.sync_failures);
-  return NewScheduledEnv(std::make_shared<RocksFiles>(files), std::move(threads),
+  return NewScheduledEnv(std::make_shared<RocksFiles>(WithPrivateFiles(files)), std::move(threads),
                          options.sync_failures);
 }
 
