@@ -2,6 +2,7 @@
 
 #include <iostream>
 
+#include "client/cli/empty_values.h"
 #include "client/cli/help.h"
 #include "client/cli/usage_error.h"
 #include "client/src/transport/keys.h"
@@ -284,6 +285,10 @@ std::vector<std::string> ForParser(std::vector<std::string> arguments) {
   return {arguments.rbegin(), arguments.rend()};
 }
 
+int RefuseEmptyValue(Context& context, const std::string& name) {
+  return context.FailWith(kExitUsage, name + " is empty", "give it a value, or omit it");
+}
+
 }  // namespace
 
 int RunCli(const std::vector<std::string>& arguments, Context& context) {
@@ -292,11 +297,13 @@ int RunCli(const std::vector<std::string>& arguments, Context& context) {
   if (const std::string* mistaken = HelpByMistake(arguments)) {
     return UnknownOption(app, *mistaken, context);
   }
+  if (const auto empty = FindEmptyAssignment(arguments)) return RefuseEmptyValue(context, *empty);
   try {
     app.parse(ForParser(arguments));
   } catch (const CLI::ParseError& error) {
     return UsageError(app, error, context);
   }
+  if (const auto empty = FindEmptyOption(app)) return RefuseEmptyValue(context, *empty);
   context.timeout_given = app.count("--timeout") > 0;
   if (auto ok = context.Prepare(); !ok) {
     context.Fail(ok.error());

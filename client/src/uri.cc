@@ -59,6 +59,7 @@ Status SetOption(const url::Parameter& parameter, ClientOptions& options) {
     return Bad("unknown URI option (expected timeout, tls-ca, tls-cert, tls-key or token-file)",
                text);
   }
+  if (value.empty()) return Bad("empty URI option (give it a value, or omit it)", text);
   auto parsed = url::PercentDecode(value);
   if (!parsed) return Bad("invalid percent escape (write a literal % as %25)", text);
   *path = std::move(*parsed);

@@ -32,6 +32,7 @@ Status ParseSetting(std::string_view text, NodeOptions& options) {
     }
     return invalid("unknown name; use one of " + names);
   }
+  if (equals + 1 == text.size()) return invalid("the value is empty; omit the setting instead");
   const ExpectedValue expected = setting->field.parse(text.substr(equals + 1), options);
   if (!expected.empty()) return invalid("expected " + expected);
   return {};

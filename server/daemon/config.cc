@@ -132,6 +132,42 @@ ConfigOutcome RefuseExtras(const CLI::App& app) {
                "\nRun with --help for more information.");
 }
 
+// An unset shell variable must not turn a feature off, or found a cluster instead of joining one.
+bool IsBlankValue(std::string_view text) { return text.find_first_not_of(" \t,") == text.npos; }
+
+ConfigOutcome RefuseEmpty(const std::string& name) {
+  return Usage(name + " is empty; give it a value, or omit it");
+}
+
+// decreed has no positional arguments, so a blank one is the value of the flag before it.
+std::optional<ConfigOutcome> RefuseEmptyFlags(const std::vector<std::string>& arguments) {
+  std::string flag;
+  for (const std::string& argument : arguments) {
+    if (flag.starts_with("--") && IsBlankValue(argument)) return RefuseEmpty(flag);
+    flag = argument.substr(0, argument.find('='));
+    if (flag.starts_with("--") && flag != argument) {
+      if (IsBlankValue(argument.substr(flag.size() + 1))) return RefuseEmpty(flag);
+      flag.clear();
+    }
+  }
+  return std::nullopt;
+}
+
+// A file may have empty values, because --print-config writes them.
+std::optional<ConfigOutcome> RefuseEmptyVariables(const Flags& flags,
+                                                  const Environment& environment) {
+  std::vector<std::string> names;
+  if (flags.config_file.empty()) names.emplace_back("DECREE_CONFIG");
+  for (const Setting& setting : AllSettings()) {
+    if (!flags.values.contains(setting.name)) names.push_back(EnvironmentName(setting.name));
+  }
+  for (const std::string& name : names) {
+    const char* const value = environment(name.c_str());
+    if (value != nullptr && IsBlankValue(value)) return RefuseEmpty(name);
+  }
+  return std::nullopt;
+}
+
 // Nullopt: parsed. Else help, version or a usage error, as CLI11 words it.
 std::optional<ConfigOutcome> ParseFlags(std::vector<std::string> arguments, Flags* flags) {
   CLI::App app{"Run one node of a Decree cluster.", "decreed"};
@@ -300,7 +336,9 @@ ConfigOutcome LoadSettings(Flags flags, const Environment& environment) {
 ConfigOutcome LoadConfig(const std::vector<std::string>& arguments, const Environment& environment,
                          const std::vector<std::string>& variables) {
   Flags flags;
+  if (auto stop = RefuseEmptyFlags(arguments)) return std::move(*stop);
   if (auto stop = ParseFlags(arguments, &flags)) return std::move(*stop);
+  if (auto stop = RefuseEmptyVariables(flags, environment)) return std::move(*stop);
   ConfigOutcome outcome = LoadSettings(std::move(flags), environment);
   for (std::string& warning : WarnOfUnknownVariables(variables)) {
     outcome.config.warnings.push_back(std::move(warning));

@@ -1,6 +1,7 @@
 """Without any option, nothing reaches a stranger, and an empty value changes nothing."""
 import gzip
 import os
+import subprocess
 from pathlib import Path
 
 from credentials import bearer, with_tokens
@@ -68,3 +69,33 @@ def test_a_start_closes_the_directories_of_an_earlier_release(cluster):
     node.start()
     expect(len(parts) >= 3 and not _open_to_others(*parts), f"{_open_to_others(*parts)}")
     expect(_open_to_others(Path(node.folder)), "the mode of the user's own directory has changed")
+
+
+def _expect_empty(cluster, name, program, *arguments, **variables):
+    done = subprocess.run([cluster.program(program), *arguments], env={**os.environ, **variables},
+                          stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=20)
+    expect(done.returncode == 2 and f"{name} is empty" in done.stderr, f"{done}")
+
+
+def test_an_empty_option_widens_no_command(cluster):
+    endpoints = ("--endpoints", f"127.0.0.1:{cluster.first(1).rpc}")
+    expect(cluster.cli("put", "k", "").returncode == 0, "a value may be empty")
+    cluster.cli("backup", cluster.path("backup"))
+    for *command, option in (("token", "add", "app", "--prefix"),
+                             ("token", "new", "app", "--prefix"), ("export", "-", "--prefix"),
+                             ("restore", cluster.path("backup"), "--overwrite", "--prefix"),
+                             ("node", "drain", "1", "--for"), ("get", "k", "--tls-ca")):
+        _expect_empty(cluster, option, "decree", *endpoints, *command, option, "")
+        _expect_empty(cluster, option, "decree", *endpoints, *command, option + "=")
+    for name in ("DECREE_TLS_CA", "DECREE_TOKEN", "DECREE_TOKEN_FILE"):
+        _expect_empty(cluster, name, "decree", *endpoints, "get", "k", **{name: ""})
+
+
+def test_an_empty_setting_turns_nothing_off(cluster):
+    check = ("decreed", "--data", cluster.path("data"), "--check-config")
+    for flag in ("--auth-file", "--backup-to", "--join", "--tls-ca", "--admin-http", "--config"):
+        name = "DECREE_" + flag[2:].upper().replace("-", "_")
+        _expect_empty(cluster, flag, *check, flag, "")
+        _expect_empty(cluster, flag, *check, flag + "=")
+        _expect_empty(cluster, name, *check, **{name: ""})
+    _expect_empty(cluster, "DECREE_JOIN", *check, DECREE_JOIN=",,")

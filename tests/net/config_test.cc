@@ -203,7 +203,7 @@ TEST_F(ConfigTest, AnAddressThatIsNotLoopbackNeedsInsecure) {
 
 TEST_F(ConfigTest, AdministrationHasAnAddressOfItsOwnOnlyIfWanted) {
   EXPECT_FALSE(Load({"--data", "/d"}).config.server.admin_http);
-  EXPECT_FALSE(Load({"--data", "/d", "--admin-http", ""}).config.server.admin_http);
+  EXPECT_TRUE(Has(Refusal({"--data", "/d", "--admin-http", ""}), "--admin-http is empty"));
   const std::string file = File("admin_http = '127.0.0.1:3'\n");
   EXPECT_EQ(Load({"--data", "/d", "--config", file}).config.server.admin_http, "127.0.0.1:3");
   environment = {{"DECREE_ADMIN_HTTP", "127.0.0.1:2"}};

@@ -418,11 +418,6 @@ int ExportToFile(Context& context, const ExportArgs& args, ResumableJob& job) {
 
 int Export(Context& context, CLI::App& command, ExportArgs& args) {
   ResumableJob job(command, args.file, {.per_run = {"--stale"}});  // which excludes --resume
-  // An unset shell variable must not export the current state instead.
-  if (command.count("--snapshot-id") > 0 && args.snapshot_id.empty()) {
-    return context.FailWith(kExitUsage, "--snapshot-id is empty",
-                            "run `decree snapshot list` to see the IDs");
-  }
   args.name = args.file;
   const InterruptGuard guard(InterruptGuard::End::kSoon);
   std::error_code none;
