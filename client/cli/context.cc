@@ -95,6 +95,7 @@ Result<ClientOptions> Context::ConnectOptions() const {
   if (!tls_key.empty()) options->tls_key = tls_key;
   if (!token_file.empty()) options->token_file = token_file;
   if (options->token_file.empty()) options->token = token;
+  if (insecure) options->insecure = true;
   return options;
 }
 
@@ -254,6 +255,8 @@ void DefineCli(CLI::App& app, Context& context) {
                  "File containing the access token. Overrides a token in DECREE_TOKEN.")
       ->envname("DECREE_TOKEN_FILE")
       ->type_name("FILE");
+  app.add_flag("--insecure", context.insecure,
+               "Send the token without TLS to an address other than loopback.");
   app.add_option(
          "-o,--output", context.format_text,
          "Output format. The default is table on a terminal and plain (tab-separated) otherwise.")

@@ -34,6 +34,7 @@ class Context {
   std::string tls_key;
   std::string token_file;
   std::string token;  // from the environment: a command line is seen by others
+  bool insecure = false;
   bool out_is_terminal = false;
   bool err_is_terminal = false;
   std::size_t out_columns = 0;  // the width of the terminal; 0: `out` is no terminal

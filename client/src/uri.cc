@@ -50,14 +50,20 @@ Status SetOption(const url::Parameter& parameter, ClientOptions& options) {
     options.timeout = *timeout;
     return {};
   }
+  if (name == "insecure") {
+    if (value != "true" && value != "false") return Bad("expected true or false", text);
+    options.insecure = value == "true";
+    return {};
+  }
   std::string* const path = name == "tls-ca"       ? &options.tls_ca
                             : name == "tls-cert"   ? &options.tls_cert
                             : name == "tls-key"    ? &options.tls_key
                             : name == "token-file" ? &options.token_file
                                                    : nullptr;
   if (path == nullptr) {
-    return Bad("unknown URI option (expected timeout, tls-ca, tls-cert, tls-key or token-file)",
-               text);
+    return Bad(
+        "unknown URI option (expected timeout, tls-ca, tls-cert, tls-key, token-file or insecure)",
+        text);
   }
   if (value.empty()) return Bad("empty URI option (give it a value, or omit it)", text);
   auto parsed = url::PercentDecode(value);

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "kv/base/url.h"
+#include "kv/dial/loopback.h"
 #include "server/net/asio.h"
 
 namespace decree::net {
@@ -94,11 +95,6 @@ std::string OwnHost(const std::string& all_of) {
   return v6.empty() ? "127.0.0.1" : v6;
 }
 
-bool IsLoopback(const HostPort& address) {
-  if (address.host == "localhost") return true;
-  boost::system::error_code error;
-  const auto parsed = asio::ip::make_address(address.host, error);
-  return !error && parsed.is_loopback();
-}
+bool IsLoopback(const HostPort& address) { return IsLoopbackHost(address.host); }
 
 }  // namespace decree::net

@@ -1,6 +1,8 @@
 """Without any option, nothing reaches a stranger, and an empty value changes nothing."""
 import gzip
 import os
+import select
+import socket
 import subprocess
 from pathlib import Path
 
@@ -99,3 +101,23 @@ def test_an_empty_setting_turns_nothing_off(cluster):
         _expect_empty(cluster, flag, *check, flag + "=")
         _expect_empty(cluster, name, *check, **{name: ""})
     _expect_empty(cluster, "DECREE_JOIN", *check, DECREE_JOIN=",,")
+
+
+def test_a_token_leaves_loopback_in_clear_text_only_on_request(cluster):
+    """Linux connects 0.0.0.0 to this machine, but it is no loopback address."""
+    with_tokens(cluster)
+    token = ("--token-file", cluster.path("writer.token"))
+
+    def put(endpoints, *flags):
+        return subprocess.run([cluster.program("decree"), "--endpoints", endpoints, *token, *flags,
+                               "put", "k", "v"], capture_output=True, text=True, timeout=20)
+
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        done = put(f"0.0.0.0:{listener.getsockname()[1]}")
+        expect(done.returncode == 2 and "--insecure" in done.stderr, f"{done}")
+        expect(not select.select([listener], [], [], 0)[0], "it connected")
+    port = cluster.nodes[0].rpc
+    for allowed in ((f"localhost:{port}",), (f"0.0.0.0:{port}", "--insecure"),
+                    (f"decree://0.0.0.0:{port}/?insecure=true",)):
+        done = put(*allowed)
+        expect(done.returncode == 0, f"{done}")

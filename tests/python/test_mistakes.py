@@ -102,3 +102,16 @@ def test_an_add_that_is_not_awaited_fails_the_transaction(cluster):
         warnings.filterwarnings("ignore", "coroutine .* was never awaited")
         asyncio.run(main(cluster.first(1)))
         gc.collect()
+
+
+def test_credentials_leave_loopback_in_clear_text_only_on_request(_):
+    """A client connects on first use, so none of these does."""
+    for endpoints, token in (("kv.example", "t"), ("127.0.0.1:1,http://192.0.2.1:1", "t"),
+                             ("http://ada:secret@kv.example", None)):
+        with says(ValueError, "insecure=True"):
+            decree.Client(endpoints, token=token)
+        decree.Client(endpoints, token=token, insecure=True).close()
+    for endpoints in ("https://kv.example", "localhost", "127.0.0.2:1", "[::1]:1"):
+        decree.Client(endpoints, token="t").close()
+    with says(TypeError, "insecure must be bool"):
+        decree.Client("kv.example", token="t", insecure="false")

@@ -64,11 +64,13 @@ struct ClientOptions {  // where a cluster is, and how patient its client
   // What says who this client is, where nodes ask for it; or the file that it stands in.
   std::string token{};
   std::string token_file{};
+  // Allows a token without TLS to an address other than loopback, where others could read it.
+  bool insecure = false;
 };
 
 // "decree://host:port,host:port/?timeout=500ms". The port may be left out (4740); times are a
 // number with ms, s or m. The other options are tls-ca, tls-cert, tls-key and token-file, with a
-// path each, in which %XX stands for a byte. kInvalidArgument names what is wrong with it.
+// path each, in which %XX stands for a byte, and insecure=true. kInvalidArgument names a mistake.
 Result<ClientOptions> ParseClientUri(std::string_view uri);
 // "500ms", "2s", "10m", "1h", "7d", also "1.5s" and "1h30m"; above zero, up to 100 years.
 Result<std::chrono::milliseconds> ParseDuration(std::string_view text);

@@ -174,7 +174,8 @@ class Client:
     """
 
     def __init__(self, endpoints: str | Iterable[str], *, token: str | None = None,
-                 tls: ssl.SSLContext | None = None, timeout: float = 30) -> None:
+                 tls: ssl.SSLContext | None = None, timeout: float = 30,
+                 insecure: bool = False) -> None:
         """Connects on first use, and ignores proxy settings in the environment.
 
         endpoints: The nodes' HTTP addresses, as a list or separated by commas. The client uses the
@@ -183,8 +184,10 @@ class Client:
         tls: The trusted authorities and any client certificate, as from
             ssl.create_default_context(cafile="ca.crt"). By default, https trusts the system's.
         timeout: How many seconds each request is retried, unless its call has a `timeout`.
+        insecure: Allows a token or a password over http to an address other than loopback.
         """
-        self._twin = _ClientOnBlockingIo(endpoints, token=token, tls=tls, timeout=timeout)
+        self._twin = _ClientOnBlockingIo(endpoints, token=token, tls=tls, timeout=timeout,
+                                         insecure=insecure)
 
     def __enter__(self) -> "Client":
         return self

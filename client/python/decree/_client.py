@@ -24,9 +24,10 @@ class AsyncClient:
     """Client for the tasks of one event loop at a time. A cancelled write may still be applied."""
 
     def __init__(self, endpoints: str | Iterable[str], *, token: str | None = None,
-                 tls: ssl.SSLContext | None = None, timeout: float = 30) -> None:
+                 tls: ssl.SSLContext | None = None, timeout: float = 30,
+                 insecure: bool = False) -> None:
         """Takes the same arguments as Client."""
-        self._caller = Caller(self._make_io(), Delivery(endpoints, token, tls),
+        self._caller = Caller(self._make_io(), Delivery(endpoints, token, tls, insecure),
                               checked_timeout(timeout))
         self._renewer = PerProcess(Renewer)
 

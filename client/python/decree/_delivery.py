@@ -35,7 +35,7 @@ class Delivery:
     """Shared by all threads of a client, and by the children that it forks."""
 
     def __init__(self, endpoints: str | Iterable[str], token: str | None,
-                 tls: ssl.SSLContext | None) -> None:
+                 tls: ssl.SSLContext | None, insecure: bool) -> None:
         if token is not None and not isinstance(token, str):
             raise TypeError(f"token must be str, not {type(token).__name__}")
         if token is not None and not re.fullmatch(r"[ -~]+", token := token.strip()):
@@ -48,6 +48,12 @@ class Delivery:
         self._endpoints = {one.url: one for one in parsed}
         if not self._endpoints:
             raise ValueError("no endpoints; name at least one, such as http://127.0.0.1:4780")
+        if not isinstance(insecure, bool):  # The text "false" is true.
+            raise TypeError(f"insecure must be bool, not {type(insecure).__name__}")
+        for url, endpoint in self._endpoints.items():
+            if endpoint.exposes_credentials() and not insecure:
+                raise ValueError(f"the credentials would travel to {url} in clear text; use https, "
+                                 "or pass insecure=True on a trusted network")
         self._url = next(iter(self._endpoints))
         self._identity = Identity()
         self._sessions = PerProcess(Sessions)

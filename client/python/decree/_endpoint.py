@@ -1,6 +1,7 @@
 """The address of a node or proxy, and the idle connections to it."""
 import base64
 import contextlib
+import ipaddress
 import math
 import re
 import ssl
@@ -60,6 +61,15 @@ class Endpoint:
         client_pools.append(self._idle)
         self._max_idle = MAX_CALLS
         self._has_answered = False
+
+    def exposes_credentials(self) -> bool:
+        """No name is looked up, because its answer may change."""
+        if not self._credentials or self._tls or self._host == b"localhost":
+            return False
+        try:
+            return not ipaddress.ip_address(self._host.decode()).is_loopback
+        except ValueError:
+            return True
 
     def encode(self, method: str, target: str, headers: str = "", body: bytes | None = None,
                anonymous: bool = False) -> bytes:

@@ -6,6 +6,8 @@
 #include <fstream>
 #include <utility>
 
+#include "kv/base/url.h"
+#include "kv/dial/loopback.h"
 #include "kv/text/token_file.h"
 
 namespace decree::client {
@@ -43,6 +45,14 @@ Result<std::string> ReadToken(const std::string& path) {
 
 }  // namespace
 
+Status Keys::CheckTokenMayGoTo(const std::string& host) const {
+  if (token.empty() || tls || insecure || IsLoopbackHost(host)) return {};
+  return Error(Errc::kInvalidArgument,
+               "the token would travel to " + host +
+                   " in clear text; set --tls-ca, or --insecure on a trusted network (in a URI, "
+                   "tls-ca or insecure=true)");
+}
+
 void Keys::RefreshTls() {
   std::string stamp = StampOf(tls_files);
   if (stamp.empty() || stamp == tls_stamp) return;
@@ -75,7 +85,15 @@ Result<Keys> LoadKeys(const ClientOptions& options) {
     keys.token = std::move(*token);
   }
   const TlsFiles files{options.tls_cert, options.tls_key, options.tls_ca};
-  if (!files.any()) return keys;
+  keys.insecure = options.insecure;
+  if (!files.any()) {
+    for (const std::string& endpoint : options.endpoints) {
+      const auto address = url::ParseAddress(endpoint);
+      const Status safe = keys.CheckTokenMayGoTo(address ? address->host : endpoint);
+      if (!safe) return safe.error();
+    }
+    return keys;
+  }
   if (files.ca.empty()) {
     return Error(Errc::kInvalidArgument, "tls-ca is required to verify the nodes' certificates");
   }

@@ -16,6 +16,10 @@ struct Keys {
   std::string token_file = {};
   std::string tls_stamp = {};
   std::string token_stamp = {};
+  bool insecure = false;
+
+  // kInvalidArgument: the token would travel to this host in clear text.
+  Status CheckTokenMayGoTo(const std::string& host) const;
 
   // Each reads its files again if they have changed. It keeps what it has if they cannot be used,
   // because a renewal may be half done.

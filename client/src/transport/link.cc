@@ -125,6 +125,10 @@ void Link::OnDialled(Result<Dialer::Socket> socket) {
     return Fail(Errc::kUnavailable,
                 "cannot connect to " + address_ + ": " + socket.error().detail());
   }
+  // The endpoints have passed this check, and can relay the requests for an advertised address.
+  if (const Status safe = shared_->keys.CheckTokenMayGoTo(target_.host); !safe) {
+    return Fail(Errc::kUnavailable, safe.error().detail());
+  }
   wire_.emplace(std::move(*socket));
   loop_.RunAt(loop_.Now() + options_.connect_timeout, handshakes_.Guard([this] {
     if (!open()) Fail(Errc::kUnavailable, "timed out connecting to " + address_);
