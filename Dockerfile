@@ -1,7 +1,8 @@
 # One Decree node, built from this checkout:
 #   docker build -t decree .
-#   docker run --rm -v decree:/var/lib/decree decree --init    (once, for a new cluster)
-#   docker run -p 127.0.0.1:4740:4740 -p 127.0.0.1:4780:4780 -v decree:/var/lib/decree decree
+#   docker run --rm -v decree:/var/lib/decree decree --insecure --init    (once, for a new cluster)
+#   docker run -p 127.0.0.1:4740:4740 -p 127.0.0.1:4780:4780 -v decree:/var/lib/decree \
+#     decree --insecure
 FROM debian:12-slim AS build
 COPY scripts/install-deps.sh /source/scripts/
 RUN /source/scripts/install-deps.sh --archive
@@ -20,10 +21,11 @@ RUN ln -s /opt/decree/bin/* /usr/local/bin/ \
 USER 4740
 VOLUME /var/lib/decree
 EXPOSE 4740 4780
-# Traffic is not encrypted: publish the ports only on a trusted network. In a cluster, set
+# The node starts only with TLS and authentication (docs/security.md), or with --insecure, which
+# gives full access to whoever can reach the container. In a cluster, set
 # DECREE_JOIN, and set DECREE_ADVERTISE and DECREE_ADVERTISE_HTTP to addresses that peers can reach.
 # HTTP clients may use IP addresses, localhost, and the host names in DECREE_ALLOWED_HOSTS.
-ENV DECREE_DATA=/var/lib/decree/data DECREE_INSECURE=true DECREE_ALLOWED_HOSTS=decree \
+ENV DECREE_DATA=/var/lib/decree/data DECREE_ALLOWED_HOSTS=decree \
     DECREE_LISTEN=0.0.0.0:4740 DECREE_ADVERTISE=localhost:4740 \
     DECREE_HTTP=0.0.0.0:4780 DECREE_ADVERTISE_HTTP=localhost:4780
 HEALTHCHECK --start-period=60s CMD curl -fsS http://localhost:4780/readyz

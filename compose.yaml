@@ -9,6 +9,7 @@ x-node: &node
   stop_grace_period: 30s
 
 x-settings: &settings
+  DECREE_INSECURE: "true"  # any container on this file's network has full access
   DECREE_JOIN: node1:4740,node2:4740,node3:4740
   DECREE_SHARDS: "16"
   DECREE_MEMORY: 512MiB

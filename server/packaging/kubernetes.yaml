@@ -6,7 +6,26 @@
 # `kubectl delete pvc data-decree-3`, because a removed node's volume cannot rejoin.
 # Begin a rollout only when every pod is ready and `decree status` shows no warning. Kubernetes
 # replaces the highest pod even if a lower one is down, which would cost the quorum.
-# Traffic is not encrypted: restrict access with a NetworkPolicy.
+# The nodes have no TLS or authentication. The NetworkPolicy admits only pods of this namespace with
+# the label decree-client=true, which then have full access. The network plugin must enforce it.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: decree
+spec:
+  podSelector:
+    matchLabels: {app: decree}
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels: {app: decree}
+        - podSelector:
+            matchLabels: {decree-client: "true"}
+      ports:
+        - {port: 4740}
+        - {port: 4780}
+---
 apiVersion: v1
 kind: Service
 metadata:

@@ -42,6 +42,13 @@ class DockerfileTest(unittest.TestCase):
                  for name in dockerfile.environment()}
         self.assertLessEqual(names, flags())
 
+    def test_opens_no_port_without_a_choice(self):
+        command = [os.path.join(BUILD, "decreed"), "--check-config"]
+        for choice, status in (([], 2), (["--insecure"], 0)):
+            done = subprocess.run(command + choice, env=dockerfile.environment(), check=False,
+                                  capture_output=True, text=True)
+            self.assertEqual(done.returncode, status, done)
+
     def test_asks_a_route_for_its_health(self):
         [check] = dockerfile.arguments("HEALTHCHECK")
         self.assertIn(re.search(r"http://localhost:4780(/\S+)", check)[1], routes())
@@ -107,6 +114,16 @@ class KubernetesTest(unittest.TestCase):
             self.assertEqual(service["selector"], labels)
         budget = self.by_kind["PodDisruptionBudget"]["spec"]
         self.assertEqual(budget["selector"]["matchLabels"], labels)
+
+    def test_admits_only_its_own_pods_and_labelled_clients(self):
+        labels = self.set["template"]["metadata"]["labels"]
+        policy = self.by_kind["NetworkPolicy"]["spec"]
+        self.assertEqual(policy["podSelector"]["matchLabels"], labels)
+        [rule] = policy["ingress"]
+        self.assertEqual(rule["from"], [{"podSelector": {"matchLabels": wanted}}
+                                        for wanted in (labels, {"decree-client": "true"})])
+        self.assertEqual({port["port"] for port in rule["ports"]},
+                         {port["containerPort"] for port in self.container["ports"]})
 
     def test_nodes_find_each_other_before_they_are_ready(self):
         peers = self.services[self.set["serviceName"]]

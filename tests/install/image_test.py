@@ -50,7 +50,7 @@ def main():
         settings = dockerfile.environment(dockerfile.FROM_SOURCE)
         [user] = dockerfile.arguments("USER", dockerfile.FROM_SOURCE)
         image.run("setpriv", f"--reuid={user}", "env", *map("=".join, settings.items()),
-                  "/usr/local/bin/decreed", "--check-config")
+                  "/usr/local/bin/decreed", "--insecure", "--check-config")
         image.step("three nodes with TLS take a fourth")
         check_tls_cluster(Path(image.root))
         image.step("the services of compose.yaml")
