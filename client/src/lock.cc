@@ -57,12 +57,12 @@ Result<detail::LockWrite> WriteLockKey(const Client& client, std::string_view ke
   const Result<Value> current = client.Get(key);
   if (!current && current.error() != Errc::kNotFound) return current.error();
   if (current && current->value != value) return taken;
-  const auto sent = std::chrono::steady_clock::now();
+  const LockLease::Time sent = detail::LockTime();
   const WriteOptions write{.ttl = options.ttl};
   const Result<Version> written =
       current ? client.Cas(key, value, value, write) : client.PutIfAbsent(key, value, write);
   if (!written) return written.error() == Errc::kPreconditionFailed ? taken : written.error();
-  if (std::chrono::steady_clock::now() >= sent + ValidityOf(options)) {
+  if (detail::LockTime() >= sent + ValidityOf(options)) {
     return Error(Errc::kOutcomeUnknown, "writing the lock took longer than its ttl allows");
   }
   return detail::LockWrite{*written, sent};

@@ -1,12 +1,19 @@
 #include "client/src/lock_holder.h"
 
 #include <algorithm>
+#include <ctime>
 #include <utility>
 
 #include "kv/base/bug.h"
 #include "kv/base/process_exit.h"
 
 namespace decree::detail {
+
+LockLease::Time LockTime() {
+  timespec now{};
+  clock_gettime(CLOCK_BOOTTIME, &now);
+  return LockLease::Time(std::chrono::seconds(now.tv_sec) + std::chrono::nanoseconds(now.tv_nsec));
+}
 
 LockHolder::LockHolder(const Client& client, std::string key, std::string value,
                        LockOptions options, LockWrite acquired)
@@ -36,7 +43,7 @@ void LockHolder::StartRenewing() {
 bool LockHolder::held() const {
   if (fork_.forked()) return false;
   const std::lock_guard guard(mutex_);
-  return !released_ && !replaced_ && lease_.IsValid(Clock::now());
+  return !released_ && !replaced_ && lease_.IsValid(LockTime());
 }
 
 // Renewals are asynchronous, so that a stalled one delays neither the report of a loss nor Release.
@@ -44,15 +51,15 @@ std::optional<Error> LockHolder::RenewUntilEnd() {
   std::unique_lock guard(mutex_);
   while (!released_) {
     if (replaced_) return Error(Errc::kConflict, "the lock's key was deleted or overwritten");
-    const Clock::time_point now = Clock::now();
+    const LockLease::Time now = LockTime();
     if (!lease_.IsValid(now)) {
       return Error(
           Errc::kDeadlineExceeded,
           "the lock was not renewed in time" + (last_failure_.empty() ? "" : ": " + last_failure_));
     }
     if (renewing_ || now < lease_.next_renewal()) {
-      const Clock::time_point end = lease_.valid_until();
-      changed_.wait_until(guard, renewing_ ? end : std::min(end, lease_.next_renewal()));
+      const LockLease::Time end = lease_.valid_until();
+      changed_.wait_for(guard, (renewing_ ? end : std::min(end, lease_.next_renewal())) - now);
       continue;
     }
     renewing_ = true;
@@ -65,14 +72,14 @@ std::optional<Error> LockHolder::RenewUntilEnd() {
 
 void LockHolder::SendRenewal() {
   client_.AsyncCas(key_, value_, value_, WriteOptions{.ttl = options_.ttl},
-                   [weak = weak_from_this(), sent = Clock::now()](const Result<Version>& result) {
+                   [weak = weak_from_this(), sent = LockTime()](const Result<Version>& result) {
                      if (const auto self = weak.lock()) self->OnRenewal(sent, result);
                    });
 }
 
-void LockHolder::OnRenewal(Clock::time_point sent, const Result<Version>& result) {
+void LockHolder::OnRenewal(LockLease::Time sent, const Result<Version>& result) {
   const std::lock_guard guard(mutex_);
-  const Clock::time_point now = Clock::now();
+  const LockLease::Time now = LockTime();
   renewing_ = false;
   if (result) {
     version_ = *result;

@@ -19,10 +19,13 @@
 
 namespace decree::detail {
 
+// Unlike steady_clock, this clock counts the time for which the machine was suspended.
+LockLease::Time LockTime();
+
 // A successful write of the lock's key. Its TTL began no earlier than `sent`.
 struct LockWrite {
   Version version;
-  std::chrono::steady_clock::time_point sent;
+  LockLease::Time sent;
 };
 
 class LockHolder : public std::enable_shared_from_this<LockHolder> {
@@ -38,12 +41,10 @@ class LockHolder : public std::enable_shared_from_this<LockHolder> {
   Status Release();
 
  private:
-  using Clock = std::chrono::steady_clock;
-
   // Returns why the lock was lost, or nothing if it was released.
   std::optional<Error> RenewUntilEnd();
   void SendRenewal();
-  void OnRenewal(Clock::time_point sent, const Result<Version>& result);
+  void OnRenewal(LockLease::Time sent, const Result<Version>& result);
   Status DeleteOwnKey(Version version) const;
 
   const Client& client_;

@@ -14,7 +14,9 @@ constexpr std::chrono::milliseconds kRenewalRetryDelay{50};
 
 std::chrono::milliseconds LockLease::Validity(std::chrono::milliseconds ttl,
                                               std::chrono::milliseconds safety_margin) {
-  return ttl - safety_margin - ttl / 50;
+  // A time daemon may slow the holder's clock by a twelfth, and speed up the shard's by as much.
+  // The holder then counts 11/13 of the time that passes for the key, which is above 84%.
+  return (ttl - safety_margin) * 84 / 100;
 }
 
 LockLease::LockLease(std::chrono::milliseconds validity, std::chrono::milliseconds interval,

@@ -10,7 +10,10 @@ namespace {
 constexpr LockLease::Time kAcquired{100s};
 
 TEST(LockLeaseTest, LeavesRoomForTheMarginAndForDrift) {
-  EXPECT_EQ(LockLease::Validity(10s, 1s), 8800ms);
+  EXPECT_EQ(LockLease::Validity(10s, 1s), 7560ms);
+  for (const std::chrono::milliseconds ttl : {2s, 16s, 600s, 86'400s}) {
+    EXPECT_LE(LockLease::Validity(ttl, 1s) * 13 / 11, ttl - 1s) << "clocks that slew apart";
+  }
 }
 
 TEST(LockLeaseTest, ARenewalCountsFromItsRequest) {

@@ -22,6 +22,7 @@ struct Faults {  // as machines.py packs it
   std::int64_t wall_offset_s;
   std::int64_t
       boot_rate_ppm;  // the clock of leases is so much too fast; fixed for a process's life
+  std::int64_t boot_offset_ms;  // above 0: a suspend; below: that clock stood still
 };
 
 const volatile Faults* Load() {
@@ -125,7 +126,8 @@ int clock_gettime(clockid_t clock, timespec* now) noexcept {
     constexpr std::int64_t kSecond = 1'000'000'000;
     const std::int64_t rate = Now().boot_rate_ppm;
     const std::int64_t ahead = now->tv_sec * rate * 1000 + now->tv_nsec * rate / 1'000'000;
-    const std::int64_t ns = now->tv_sec * kSecond + now->tv_nsec + ahead;
+    const std::int64_t ns =
+        now->tv_sec * kSecond + now->tv_nsec + ahead + Now().boot_offset_ms * 1'000'000;
     *now = {ns / kSecond, ns % kSecond};
   }
   return done;

@@ -27,10 +27,12 @@ def _outfit(node, library, network):
         node.needs_init = node.number == 1 and not node.cluster.decreed
 
 
-def set_faults(node, sync_delay_us=0, sync_fails=0, wall_offset_s=0, boot_rate_ppm=0):
+def set_faults(node, sync_delay_us=0, sync_fails=0, wall_offset_s=0, boot_rate_ppm=0,
+               boot_offset_ms=0):
     """boot_rate_ppm: before the node starts, and then as it is."""
     with open(node.faults, "r+b" if os.path.exists(node.faults) else "wb") as f:
-        f.write(struct.pack("qqqq", sync_delay_us, sync_fails, wall_offset_s, boot_rate_ppm))
+        f.write(struct.pack("qqqqq", sync_delay_us, sync_fails, wall_offset_s, boot_rate_ppm,
+                            boot_offset_ms))
 
 
 def take_all_space(file):

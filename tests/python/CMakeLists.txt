@@ -9,5 +9,5 @@ if(TARGET decreed AND TARGET decree AND NOT DECREE_SANITIZE)
     ${PROJECT_SOURCE_DIR}/tests/cluster/run.py --build ${CMAKE_BINARY_DIR}
     --directory ${CMAKE_CURRENT_SOURCE_DIR} -j 4)
   set_tests_properties(python_test PROPERTIES RESOURCE_LOCK cluster)
-  decree_needs(python_test decreed decree lock_peer_of_python_test)
+  decree_needs(python_test decreed decree lock_peer_of_python_test decree_faults)
 endif()

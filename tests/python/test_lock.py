@@ -2,12 +2,15 @@
 import asyncio
 import signal
 import subprocess
+import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
+from types import SimpleNamespace
 
-from clients import connect, decree, equal, raises, says
+from clients import ROOT, connect, decree, equal, raises, says
 from harness import die_with_parent, expect, wait_until
+from machines import set_faults
 from mock_proxy import losing_answers, proxy
 
 op = decree.op
@@ -48,6 +51,32 @@ def test_a_renewal_leaves_a_silent_node_in_time(cluster):
             silent.process.send_signal(signal.SIGSTOP)
             time.sleep(5.5)
             expect(lock.held, "the lock was lost")
+
+
+_HOLDER = """import decree, sys
+with decree.Client(sys.argv[1]).lock("python", ttl="10m") as lock:
+    print(lock.token, flush=True)
+    sys.stdin.read()
+    held = lock.held
+sys.exit(0 if held else 1)
+"""
+
+
+def test_a_suspended_holder_knows_that_its_lock_has_ended(cluster):
+    """A suspend advances CLOCK_BOOTTIME, but not CLOCK_MONOTONIC."""
+    node, machine = cluster.first(1), SimpleNamespace(faults=cluster.path("faults"))
+    environment = {"DECREE_FAULTS": machine.faults, "PYTHONPATH": str(ROOT / "client/python"),
+                   "LD_PRELOAD": cluster.program("tests/cluster/libdecree_faults.so")}
+    for command in ([cluster.program("tests/python/lock_peer_of_python_test"),
+                     f"decree://127.0.0.1:{node.rpc}/?timeout=60s", "cpp", "60000"],
+                    [sys.executable, "-B", "-c", _HOLDER, f"127.0.0.1:{node.http}"]):
+        for suspended_ms, status in ((0, 0), (600_000, 1)):
+            set_faults(machine)
+            with subprocess.Popen(command, env=environment, stdin=subprocess.PIPE,
+                                  stdout=subprocess.PIPE, preexec_fn=die_with_parent) as holder:
+                expect(int(holder.stdout.readline()) > 0, "no token")
+                set_faults(machine, boot_offset_ms=suspended_ms)
+            equal((command[0], holder.returncode), (command[0], status))
 
 
 def test_python_and_cpp_exclude_each_other(cluster):

@@ -28,8 +28,9 @@ namespace decree {
 struct LockOptions {  // the defaults suit most programs
   // How long the key outlives its last renewal, and so how long a crashed holder blocks others.
   std::chrono::milliseconds ttl{10'000};
-  // The holder considers the lock lost this long before the key can expire, plus 2% of the TTL for
-  // clock drift. At most half of the TTL. The default covers the largest step of a shard's clock.
+  // The holder considers the lock lost this long before the key can expire, plus 16% of the rest
+  // for clock drift. At most half of the TTL. The default covers the largest step of a shard's
+  // clock.
   std::chrono::milliseconds safety_margin{1000};
   // Time between renewals. Zero: a third of the TTL less the margins.
   std::chrono::milliseconds renew_interval{0};
@@ -66,8 +67,8 @@ class Lock {
   ~Lock();                                 // calls Release and ignores its error
 
   // False once the lock is released or lost, and never true again. It turns false before another
-  // client can acquire the lock, unless a machine is suspended, or the wall clocks of half the
-  // nodes are wrong while a shard restarts. It makes no request.
+  // client can acquire the lock, unless a frozen machine's clock stops, or the wall clocks of half
+  // the nodes are wrong while a shard restarts. It makes no request.
   bool held() const;
   // Higher than the token of every earlier holder of this key. Renewals do not change it.
   Version fencing_token() const;

@@ -5,6 +5,7 @@ disturb another holder, however late it arrives.
 """
 import contextlib
 import dataclasses
+import sys
 import threading
 import time
 import uuid
@@ -23,15 +24,24 @@ from ._values import Item
 T = TypeVar("T")
 
 SAFETY_MARGIN_S = 1.0  # Covers the largest step of a shard's clock.
-_CLOCK_DRIFT = 0.02
+_CLOCK_DRIFT = 0.16  # Covers two clocks that time daemons slew apart by a twelfth each.
 _RETRY_S = 0.05
+
+
+def _now() -> float:
+    """Counts the time while the machine is suspended, as time.monotonic() does on Windows."""
+    if sys.platform == "linux":
+        return time.clock_gettime(time.CLOCK_BOOTTIME)
+    if sys.platform == "darwin":
+        return time.clock_gettime(time.CLOCK_MONOTONIC)
+    return time.monotonic()
 
 
 class Holder:
     def __init__(self, caller: Caller, key: bytes, ttl_s: float, owner: str) -> None:
         self._caller, self._key, self._ttl_s = caller, key, ttl_s
         self._value = f"{owner} {uuid.uuid4().hex}".lstrip().encode()
-        self._validity_s = ttl_s * (1 - _CLOCK_DRIFT) - SAFETY_MARGIN_S
+        self._validity_s = (ttl_s - SAFETY_MARGIN_S) * (1 - _CLOCK_DRIFT)
         self._valid_until = 0.0
         self._version = 0
         self._written = False  # The key may have this holder's value.
@@ -48,7 +58,7 @@ class Holder:
     def held(self) -> bool:
         if self.inherited or not self.token:
             return False
-        if time.monotonic() >= self._valid_until or self._caller.delivery.closed:
+        if _now() >= self._valid_until or self._caller.delivery.closed:
             self._ended.set()  # A late renewal must not make it true again.
         return not self._ended.is_set()
 
@@ -58,7 +68,7 @@ class Holder:
         item = yield from self._read(deadline)
         if item and item.value != self._value:
             return False
-        sent, earlier, self._written = time.monotonic(), self._written, True
+        sent, earlier, self._written = _now(), self._written, True
         write = self._caller.delivery.send(self._put(item.version if item else 0), deadline)
         try:
             self._version = yield from self._shielded(write)
@@ -68,7 +78,7 @@ class Holder:
                 return False
             raise
         self._valid_until = sent + self._validity_s
-        if time.monotonic() >= self._valid_until:
+        if _now() >= self._valid_until:
             raise Unavailable("writing the lock took longer than its ttl allows", "unavailable")
         self.token = self._version
         _start_thread(self._renew)
@@ -118,12 +128,13 @@ class Holder:
     def _renew(self) -> None:
         """Runs on a thread also for asyncio, so that a busy event loop does not lose the lock."""
         while True:
-            due_s = self._valid_until - self._validity_s * 2 / 3 - time.monotonic()
+            due_s = self._valid_until - self._validity_s * 2 / 3 - _now()
             if self._ended.wait(max(due_s, _RETRY_S)) or not self.held:
                 return
-            sent = time.monotonic()  # The new TTL begins no earlier, however late the response is.
+            sent = _now()  # The new TTL begins no earlier, however late the response is.
+            deadline = time.monotonic() + self._valid_until - sent
             with contextlib.suppress(Error):
-                self._version = run_blocking(self.as_owner(self._renewal, self._valid_until))
+                self._version = run_blocking(self.as_owner(self._renewal, deadline))
                 if self.held:
                     self._valid_until = sent + self._validity_s
 
