@@ -45,7 +45,7 @@ def make_parser() -> argparse.ArgumentParser:
     other.add_argument("--against", type=Path, metavar="BUILD",
                        help="compare with this build, which may be the same as --build")
     parser.add_argument("--flags", type=shlex.split, default=[], metavar="FLAGS",
-                        help="for the decreed of --build only, as in --flags='--leases off'")
+                        help="for the decreed of --build only, as in --flags='--leases on'")
     parser.add_argument("--env", action="append", default=[], metavar="NAME=VALUE",
                         help="for the decreed of --build only; may be repeated")
     parser.add_argument("--workers", type=int, default=1, metavar="N",

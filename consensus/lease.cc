@@ -19,10 +19,12 @@ namespace decree::consensus {
 // ---- the grantor ----
 
 // Asked for more than a restart of this replica would wait, it says no: leases of nodes with other
-// settings are never longer than what everybody keeps.
+// settings are never longer than what everybody keeps. It grants also if it uses no leases itself,
+// because a grant only gets longer if this clock stops.
 bool Replica::Core::GrantLease(const Heartbeat& m) {
   const auto longest = static_cast<std::uint64_t>(options_.lease.count());
-  if (!LeasesOn() || m.lease_ns == 0 || m.lease_ns > longest) return false;
+  if (options_.lease >= options_.election_min) return false;
+  if (m.lease_ns == 0 || m.lease_ns > longest) return false;
   grant_ = LeaseGrant{m.ballot, now_ + Duration{static_cast<std::int64_t>(m.lease_ns)}};
   return true;
 }

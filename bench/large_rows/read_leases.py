@@ -33,7 +33,7 @@ def _await_lease(holder: Any) -> None:
 
 @contextlib.contextmanager
 def _with_holder(cluster: Any) -> Iterator[tuple[Any, Any]]:
-    leader, _, holder = _scenario.formed(cluster, 3)
+    leader, _, holder = _scenario.formed(cluster, 3, 1, "--leases", "on")
     wait_until("node 1 leads", lambda: _scenario.takes_over(cluster, leader), 60)
     links = [http.client.HTTPConnection(holder.host, holder.http) for _ in range(_READERS)]
 

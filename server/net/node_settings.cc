@@ -81,7 +81,7 @@ struct Switch {
   static std::string Format(bool field) { return field ? "true" : "false"; }
 };
 
-// For what is on by default, so that its flag can turn it off.
+// Its flag takes a value, so that it can say either.
 struct OnOff : Switch {
   static constexpr SettingKind kKind = SettingKind::kText;
   static std::string Format(bool field) { return field ? "on" : "off"; }
@@ -233,7 +233,8 @@ constexpr Setting kNodeSettings[] = {
      "Let web pages of these origins, such as https://app.example.com, use the data API. They "
      "can never use the admin API. By default, no other origin is allowed."},
     {"leases", kField<&NodeOptions::leases, OnOff>, "on|off", "Consensus",
-     "Serve reads under a leader lease. Turn off if the monotonic clock can pause."},
+     "Serve reads under a lease, without asking a quorum. Turn on only if this node's clock never "
+     "pauses, as that of a frozen virtual machine does."},
     {"heartbeat-ms", kField<&NodeOptions::heartbeat, Milliseconds>, "MS", "Consensus",
      "Interval between leader heartbeats; the placement group may double it. At most half of "
      "--election-min-ms."},

@@ -59,7 +59,8 @@ class Chaos:
     def start(self, keys):
         hurtable(self.cluster, self.network)
         for number in range(1, NODES + 1):
-            node = self.cluster.new_node("--shards", str(SHARDS), "--zone", ZONES[number - 1])
+            node = self.cluster.new_node("--shards", str(SHARDS), "--zone", ZONES[number - 1],
+                                         "--leases", "on" if number % 2 else "off")
             if number == NODES:  # its disk is small and can be filled
                 os.makedirs(node.folder)
                 subprocess.run(["mount", "-t", "tmpfs", "-o", "size=768m", "decree-chaos",

@@ -31,7 +31,7 @@ def start(cluster, network, versions):
     for number in range(1, NODES + 1):
         join = [f"{first.host}:{first.rpc}" for first in cluster.nodes[:1]]
         entry = ["--join", *join] if join else ["--bootstrap-expect", "1"]
-        node = cluster.new_node("--versions", str(versions), *entry)
+        node = cluster.new_node("--versions", str(versions), "--leases", "on", *entry)
         node.start(60)
     cluster.wait_healthy(HEALTHY_WITHIN)
 

@@ -116,7 +116,7 @@ def test_a_cluster_is_started_to_be_measured(cluster):
     expect(report["results"][1]["server_cpu_us_per_op"]["most"] > 0, f"{report['results']}")
     expect("rocksdb" in report["machine"] and report["machine"]["fdatasync_4k_median_us"] > 0,
            f"{report['machine']}")
-    expect(report["daemon"]["leases"] == "on", f"{report['daemon']}")
+    expect(report["daemon"]["leases"] == "off", f"{report['daemon']}")
     expect(report["daemon"]["compare-every-s"] == 0, f"{report['daemon']}")
 
 

@@ -17,7 +17,7 @@ def test_scenario_04_25_a_leader_that_was_stopped_serves_nothing_old(cluster):
     """It finds requests that came meanwhile, has not heard of the next leader, reaches a follower
     of that, and its own last word was that it holds a lease."""
     with cut_network(cluster, 3) as network:
-        nodes = formed(cluster, 3)
+        nodes = formed(cluster, 3, 1, "--leases", "on")
         put(nodes[0], "k", "old")
         for turn in range(3):
             old, others = leader_of(cluster, nodes[turn])
@@ -137,7 +137,7 @@ def test_scenario_26_a_grantor_that_restarts_keeps_the_lease(cluster):
     everything that is not on its disk, and the holder is cut off from it."""
     with cut_network(cluster, 3) as network:
         nodes = formed(cluster, 3, 1, "--lease-ms", "2000", "--election-min-ms", "2300",
-                        "--election-max-ms", "2500")
+                        "--election-max-ms", "2500", "--leases", "on")
         put(nodes[0], "k", "old")
         holder, (grantor, rival) = leader_of(cluster, nodes[0])
         network.separate(holder, rival)
@@ -151,9 +151,9 @@ def test_scenario_26_a_grantor_that_restarts_keeps_the_lease(cluster):
 
 
 def test_scenario_27_wrong_clocks_give_no_stale_read(cluster):
-    """All wall clocks jump. The clocks of leases run as far apart as the nodes were told, the
+    """All wall clocks jump. The clocks of leases run as far apart as time daemons slew them, the
     holder's slowest, when it is cut off."""
-    drift = 300_000
+    drift = 166_666
     with cut_network(cluster, 3) as network:
         outfit = cluster.outfit
 
@@ -162,7 +162,7 @@ def test_scenario_27_wrong_clocks_give_no_stale_read(cluster):
             slow = node.number == 1
             set_faults(node, boot_rate_ppm=-drift // 2 if slow else drift // 2)
         cluster.outfit = with_a_clock
-        nodes = formed(cluster, 3, 1, "--lease-drift-ppm", str(drift), "--lease-ms", "2000",
+        nodes = formed(cluster, 3, 1, "--leases", "on", "--lease-ms", "2000",
                         "--election-min-ms", "2050", "--election-max-ms", "2300")
         wait_until("the slow one leads", lambda: takes_over(cluster, nodes[0]), 30)
         rates = {node: -drift // 2 if node is nodes[0] else drift // 2 for node in nodes}
@@ -181,6 +181,24 @@ def test_scenario_27_wrong_clocks_give_no_stale_read(cluster):
             network.separate(nodes[0], other)
         cut = time.monotonic()
         _expect_a_lease_that_ends(reader, cut, nodes[1], "clocks that drift")
+
+
+def test_a_leader_whose_clock_stood_still_serves_nothing_old_by_default(cluster):
+    """As in a frozen virtual machine. A lease would seem to have almost a second left."""
+    with cut_network(cluster, 3) as network:
+        nodes = formed(cluster, 3, 1, *SLOW_ELECTIONS)
+        put(nodes[0], "k", "old")
+        leader, others = leader_of(cluster, nodes[0])
+        leader.process.send_signal(signal.SIGSTOP)
+        time.sleep(0.1)  # so that its clock does not go back
+        frozen = time.monotonic()
+        for other in others:
+            network.separate(leader, other)
+        put(others[0], "k", "new")
+        set_faults(leader, boot_offset_ms=-int(1000 * (time.monotonic() - frozen)))
+        leader.process.send_signal(signal.SIGCONT)
+        answer = leader.call("GET", "/v1/kv/k?timeout=500ms")
+        expect(answer.status == 503, f"{answer}")
 
 
 def test_scenario_49_two_of_five_die_at_once(cluster):

@@ -15,7 +15,7 @@ def _is_answered_by(node, asked, read):
 
 
 def test_a_follower_answers_until_the_setting_is_off(cluster):
-    first = formed(cluster, 3, 1, "--workers", "2")[0]
+    first = formed(cluster, 3, 1, "--workers", "2", "--leases", "on")[0]
     expect(first.get_json("/v1/admin/settings")["follower_reads"] == "on", "the default")
     put(first, "k", b"0")
     for read in READS:

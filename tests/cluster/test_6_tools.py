@@ -92,7 +92,7 @@ def test_a_rebalance_is_measured_beside_a_run_without_moves(cluster):
     expect(report["filling"]["bytes_of_least"] >= 1, f"{report['filling']}")
     expect(control["cluster_settings"]["repair"] == "off", f"{control['cluster_settings']}")
     expect(report["cluster_settings"]["replicas"] == 3, f"{report['cluster_settings']}")
-    expect(report["daemon"]["leases"] == "on", f"{report['daemon']}")
+    expect(report["daemon"]["leases"] == "off", f"{report['daemon']}")
     expect(any(p["redirects"] for p in report["phases"]), "a leader moved: someone was redirected")
     expect(len(report["targets"]) == 9, f"{report['targets']}")
     reports = [cluster.path("report.json")] * 2

@@ -308,12 +308,13 @@ class GrantorOffTest : public GrantorTest {
   GrantorOffTest() : GrantorTest(Off()) {}
 };
 
-TEST_F(GrantorOffTest, GrantsNothing) {
-  EXPECT_FALSE(Asked(leader));
+TEST_F(GrantorOffTest, GrantsAndHonoursTheLeaseOfAnotherNode) {
+  EXPECT_TRUE(Asked(leader));
+  EXPECT_FALSE(Promises(rival));
+  r.now = r.now + kLease;
   EXPECT_TRUE(Promises(rival));
 }
 
-// In a rolling restart that turns leases off, the life before may have granted one.
 TEST_F(GrantorOffTest, WaitsAfterARestartAllTheSame) {
   ASSERT_TRUE(Promises(leader));
   r.Restart();

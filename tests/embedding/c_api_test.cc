@@ -359,11 +359,11 @@ TEST_F(CApiTest, OpenExplainsBadSettingsAndADirectoryInUse) {
 }
 
 TEST_F(CApiTest, SettingsMayBeSpelledLikeTheFlagsOfTheDaemon) {
-  const char* const settings[] = {"leases=off",   "insecure=on",  "memory=512MiB", "format-level=7",
+  const char* const settings[] = {"leases=on",    "insecure=on",  "memory=512MiB", "format-level=7",
                                   "data=/second", "join=a:1,b:2", nullptr};
   const auto options = c_api::ParseSettings("/first", settings);
   ASSERT_TRUE(options) << options.error();
-  EXPECT_FALSE(options->leases);
+  EXPECT_TRUE(options->leases);
   EXPECT_TRUE(options->insecure);
   EXPECT_EQ(options->memory_bytes, std::uint64_t{512} << 20);
   EXPECT_EQ(options->format_level, 7U);

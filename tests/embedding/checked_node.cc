@@ -46,6 +46,7 @@ decree::NodeOptions OptionsOf(const Flags& flags) {
   options.bootstrap_expect = number("--bootstrap-expect", "0");
   options.name = value("--name", "");
   options.memory_bytes = std::uint64_t{number("--memory", "0MiB")} << 20;
+  options.leases = value("--leases", "off") == "on";
   options.log = Log;
   options.on_fatal = Fail;
   return options;

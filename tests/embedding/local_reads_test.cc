@@ -18,6 +18,7 @@ class LocalReadsTest : public testing::Test {
   Node& AddNode(std::uint32_t shards = 4) {
     const std::string path = directory_.path() + "/" + std::to_string(nodes_.size());
     NodeOptions options{.dirs = {path}, .listen = "127.0.0.1:0", .shards = shards, .workers = 1};
+    options.leases = true;
     if (!nodes_.empty()) options.join = {"127.0.0.1:" + std::to_string(nodes_[0]->rpc_port())};
     Node& node = *nodes_.emplace_back(Node::Open(options).value());
     EXPECT_TRUE(node.WaitReady(kLocalReadTimeout));

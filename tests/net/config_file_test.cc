@@ -26,12 +26,12 @@ class ConfigFileTest : public testing::Test {
 
 TEST_F(ConfigFileTest, ReadsAnyEncodingAndLineEnding) {
   for (const std::string& content :
-       {std::string("\uFEFFdata = 'd'\r\nleases = false"),
-        std::string("data = 'd'\rleases = false\r"),
-        test::Utf16Bytes(u"\uFEFFdata = 'd'\r\nleases = false\r\n", text::Encoding::kUtf16Le)}) {
+       {std::string("\uFEFFdata = 'd'\r\nleases = true"),
+        std::string("data = 'd'\rleases = true\r"),
+        test::Utf16Bytes(u"\uFEFFdata = 'd'\r\nleases = true\r\n", text::Encoding::kUtf16Le)}) {
     const ConfigOutcome outcome = LoadFile(content);
     ASSERT_TRUE(outcome.run) << outcome.text;
-    EXPECT_FALSE(outcome.config.server.leases);
+    EXPECT_TRUE(outcome.config.server.leases);
     EXPECT_THAT(outcome.config.warnings, testing::IsEmpty());
   }
 }

@@ -59,7 +59,7 @@ TEST_F(ConfigTest, DataAloneIsEnough) {
   EXPECT_EQ(server.replicas, 3u);
   EXPECT_TRUE(server.join.empty());
   EXPECT_FALSE(server.insecure);
-  EXPECT_TRUE(server.leases);
+  EXPECT_FALSE(server.leases);
   EXPECT_EQ(server.sleep_after, 10s);
   EXPECT_EQ(server.election_min, 250ms);
   EXPECT_TRUE(outcome.config.for_new_cluster.empty());
@@ -129,15 +129,15 @@ TEST_F(ConfigTest, WhatIsPrintedIsAFileOfTheSameSettings) {
 TEST_F(ConfigTest, TimesOfTheConsensusAreSetTogetherAndMustFit) {
   const ConfigOutcome outcome =
       Load({"--data", "/d", "--heartbeat-ms", "200", "--election-min-ms", "2000",
-            "--election-max-ms", "4000", "--lease-ms", "1500", "--leases", "off",
-            "--sleep-after-ms", "0", "--lease-drift-ppm", "20000"});
+            "--election-max-ms", "4000", "--lease-ms", "1500", "--leases", "on", "--sleep-after-ms",
+            "0", "--lease-drift-ppm", "20000"});
   ASSERT_TRUE(outcome.run) << outcome.text;
   const NodeOptions& times = outcome.config.server;
   EXPECT_EQ(times.heartbeat, 200ms);
   EXPECT_EQ(times.election_min, 2s);
   EXPECT_EQ(times.election_max, 4s);
   EXPECT_EQ(times.lease, 1500ms);
-  EXPECT_FALSE(times.leases);
+  EXPECT_TRUE(times.leases);
   EXPECT_EQ(times.lease_drift_ppm, 20'000u);
   EXPECT_EQ(times.sleep_after, 0s);
   EXPECT_TRUE(Has(Refusal({"--data", "/d", "--heartbeat-ms", "200"}), "heartbeat"));

@@ -43,11 +43,11 @@ struct NodeOptions {  // only `dirs` is needed
   // Addresses other than loopback are refused without TLS and a way to know who comes, unless this
   // is set.
   bool insecure = false;
-  // Linearizable reads from the leader alone while a majority lets it. They stay linearizable as
-  // long as no two nodes' monotonic clocks differ in rate by more than lease_drift_ppm, and none
-  // stops while the others run (a virtual machine that is frozen or restored): where that cannot be
-  // promised, turn it off, on every node; reads then ask a majority each time.
-  bool leases = true;
+  // Lets this node answer linearizable reads without asking a majority. Turn it on only if its
+  // clock never stops while others run, as that of a frozen virtual machine does, and differs from
+  // theirs in rate by at most lease_drift_ppm. Nodes may choose differently. The sole voter of a
+  // shard reads locally in any case.
+  bool leases = false;
   // How soon a dead leader is replaced, and how long a lease is; the same on every node. The
   // defaults are for one site; wide-area values are in docs/configuration.md. Wanted: 2 x heartbeat
   // <= election_min <= election_max, and lease < election_min. A shorter lease than the running
@@ -56,7 +56,7 @@ struct NodeOptions {  // only `dirs` is needed
   std::chrono::milliseconds election_min{250};
   std::chrono::milliseconds election_max{500};
   std::chrono::milliseconds lease{200};
-  std::uint32_t lease_drift_ppm = 10'000;  // 1 %
+  std::uint32_t lease_drift_ppm = 160'000;  // time daemons slew a clock by up to 8.3% either way
   // A shard that nobody used for so long sends nothing any more until somebody does; 0: never. Then
   // a leader whose machine is lost without a word is missed when a client asks, or after some
   // seconds. One node that says never keeps its shards awake.
