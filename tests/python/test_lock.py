@@ -66,7 +66,7 @@ def test_a_suspended_holder_knows_that_its_lock_has_ended(cluster):
     """A suspend advances CLOCK_BOOTTIME, but not CLOCK_MONOTONIC."""
     node, machine = cluster.first(1), SimpleNamespace(faults=cluster.path("faults"))
     environment = {"DECREE_FAULTS": machine.faults, "PYTHONPATH": str(ROOT / "client/python"),
-                   "LD_PRELOAD": cluster.program("tests/cluster/libdecree_faults.so")}
+                   "LD_PRELOAD": cluster.program("tests/cluster/libfaults.so")}
     for command in ([cluster.program("tests/python/lock_peer_of_python_test"),
                      f"decree://127.0.0.1:{node.rpc}/?timeout=60s", "cpp", "60000"],
                     [sys.executable, "-B", "-c", _HOLDER, f"127.0.0.1:{node.http}"]):
