@@ -13,7 +13,7 @@ add_library(decree_client_shared SHARED $<TARGET_OBJECTS:decree_base> $<TARGET_O
   $<TARGET_OBJECTS:decree_trust> $<TARGET_OBJECTS:decree_client>)
 set(exports ${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
 set_target_properties(decree_client_shared PROPERTIES OUTPUT_NAME decree_client
-  VERSION ${PROJECT_VERSION} SOVERSION 0.1 LINK_DEPENDS ${exports})
+  VERSION ${PROJECT_VERSION} SOVERSION 0.8 LINK_DEPENDS ${exports})
 if(NOT DECREE_INSTALL)
   set_target_properties(decree_client_shared PROPERTIES EXCLUDE_FROM_ALL TRUE)
 endif()

@@ -1,4 +1,4 @@
-# Debian packages: decree-server, decree-tools, the shared client library (libdecree-client0.1,
+# Debian packages: decree-server, decree-tools, the shared client library (libdecree-client0.8,
 # named as Debian does after its soname), the C library (libdecree1) and libdecree-dev. They land
 # in build/packages.
 #   cd build && cpack

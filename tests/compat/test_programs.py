@@ -78,23 +78,18 @@ def test_the_released_examples_against_new_headers(cluster):
     _run(examples / "http.sh", f"http://127.0.0.1:{node.http}")
 
 
-def test_programs_linked_to_the_released_libraries_run_with_the_new_ones(cluster):
+def test_a_c_program_linked_to_the_released_library_runs_with_the_new_one(cluster):
     includes = [f"-I{release.SOURCE / part}/include" for part in ("kv", "client", "server")]
     uri = f"decree://127.0.0.1:{cluster.first(4).rpc}/?timeout=30s"
-    for compiler, example, library in (
-            (["c++", "-std=c++20"], "use_client.cc", "client/libdecree_client.so.0.1"),
-            (["cc"], "c/accounts.c", "server/c_api/libdecree.so.1")):
-        old, new = release.BUILD / library, Path(cluster.build) / library
-        symbols = [set(_run("nm", "-Dj", "--defined-only", path).split()) for path in (old, new)]
-        # The release's own headers give the watch calls an ABI tag. Only 0.2.0 used those without.
-        untagged = {name.replace("B2v3", "") for name in symbols[0] if "B2v3" in name}
-        lost = symbols[0] - symbols[1] - untagged
-        expect(not lost, f"{library} lost {lost}")
-        program = cluster.path(Path(example).stem)
-        _run(*compiler, *includes, release.SOURCE / "client/examples" / example, old, "-o", program)
-        loaded = _run("ldd", program, LD_LIBRARY_PATH=str(new.parent))
-        expect(str(new) in loaded, f"{example} does not load {new}: {loaded}")
-        _run(program, uri, LD_LIBRARY_PATH=str(new.parent))
+    library = "server/c_api/libdecree.so.1"
+    old, new = release.BUILD / library, Path(cluster.build) / library
+    symbols = [set(_run("nm", "-Dj", "--defined-only", path).split()) for path in (old, new)]
+    expect(symbols[0] <= symbols[1], f"{library} lost {symbols[0] - symbols[1]}")
+    program = cluster.path("accounts")
+    _run("cc", *includes, release.SOURCE / "client/examples/c/accounts.c", old, "-o", program)
+    loaded = _run("ldd", program, LD_LIBRARY_PATH=str(new.parent))
+    expect(str(new) in loaded, f"the program does not load {new}: {loaded}")
+    _run(program, uri, LD_LIBRARY_PATH=str(new.parent))
 
 
 def _commands(help_text):

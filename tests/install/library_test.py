@@ -54,7 +54,7 @@ class LibraryTest(unittest.TestCase):
 
     def test_is_named_after_its_interface(self):
         [soname] = re.findall(r"\(SONAME\).*\[(.*)\]", told("readelf", "--dynamic"))
-        self.assertEqual(soname, "libdecree_client.so.0.1")
+        self.assertEqual(soname, "libdecree_client.so.0.8")
         self.assertTrue(os.path.exists(os.path.join(os.path.dirname(LIBRARY), soname)))
 
 

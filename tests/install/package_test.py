@@ -23,7 +23,7 @@ WANTED = {
     "decree-tools": ["usr/bin/decree", "usr/share/man/man1/decree.1",
                      "usr/share/bash-completion/completions/decree",
                      "usr/share/zsh/vendor-completions/_decree"],
-    "libdecree-client0.1": ["usr/lib/libdecree_client.so.0.1"],
+    "libdecree-client0.8": ["usr/lib/libdecree_client.so.0.8"],
     "libdecree1": ["usr/lib/libdecree.so.1"],
     "libdecree-dev": ["usr/include/decree/client.h", "usr/include/decree/node.h",
                       "usr/include/decree/lock.h", "usr/include/decree/c.h",
@@ -38,9 +38,9 @@ WANTED = {
 NEEDS = {
     "decree-server": ["libc6", "libstdc++6"],
     "decree-tools": ["libc6", "libstdc++6"],
-    "libdecree-client0.1": ["libc6", "libstdc++6", "libxxhash0"],
+    "libdecree-client0.8": ["libc6", "libstdc++6", "libxxhash0"],
     "libdecree1": ["libc6", "libstdc++6", "librocksdb"],
-    "libdecree-dev": ["libdecree-client0.1 (= ", "libdecree1 (= ", "librocksdb-dev",
+    "libdecree-dev": ["libdecree-client0.8 (= ", "libdecree1 (= ", "librocksdb-dev",
                       f"libboost{os.environ['DECREE_BOOST'].rsplit('.', 1)[0]}-dev"],
 }
 
