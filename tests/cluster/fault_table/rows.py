@@ -184,7 +184,7 @@ class Row(NamedTuple):
             return self.fault(setup)
         store = setup.store
         for node, zone in zip(store.nodes, "abc"):
-            node.flags += ["--zone", zone]
+            node.flags += ["--zone", zone, "--leases", "on"]
         begin = self.fault(setup)
         store.nodes[0].set(leader_zones=["a", "b"])
         wait_until("node 3 leads nothing", lambda: store.cluster.leads_nothing(store.sick), 120)

@@ -100,6 +100,8 @@ class Store(Cluster):
             node.program = self.program(EMBEDDING_PROGRAM)
         for disk in self.disks_of(node)[1:]:
             node.flags += ["--data", str(disk)]
+        if node.number % 2 == 0:  # A cluster may mix both choices.
+            node.flags += ["--leases", "on"]
         if self.shape.memory:
             node.flags += ["--memory", self.shape.memory]
         if self._with_faults:
