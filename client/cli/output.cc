@@ -11,6 +11,7 @@
 #include <iostream>
 
 #include "kv/base/check.h"
+#include "kv/base/control_character.h"
 #include "kv/base/json_numbers.h"
 #include "kv/base/utf8.h"
 
@@ -22,25 +23,6 @@ std::size_t Width(std::string_view text) {
   return static_cast<std::size_t>(std::count_if(text.begin(), text.end(), [](char c) {
     return (static_cast<unsigned char>(c) & 0xC0) != 0x80;
   }));
-}
-
-struct Control {
-  std::size_t bytes = 0;  // 0: not a control character
-  unsigned code_point = 0;
-};
-
-// The control character with which `text`, which is not empty, begins.
-Control ControlAt(std::string_view text) {
-  const auto byte = [text](std::size_t i) {
-    return i < text.size() ? static_cast<unsigned>(static_cast<unsigned char>(text[i])) : 0U;
-  };
-  if (byte(0) < 0x20 || byte(0) == 0x7f) return {1, byte(0)};
-  if (byte(0) == 0xC2 && byte(1) >= 0x80 && byte(1) <= 0x9F) return {2, byte(1)};
-  if (byte(0) != 0xE2 || (byte(1) & 0xC0) != 0x80 || (byte(2) & 0xC0) != 0x80) return {};
-  const unsigned point = 0x2000 | (byte(1) & 0x3F) << 6 | (byte(2) & 0x3F);
-  const bool reorders =
-      (point >= 0x202A && point <= 0x202E) || (point >= 0x2066 && point <= 0x2069);
-  return reorders ? Control{3, point} : Control{};
 }
 
 std::string HexEscaped(std::string_view bytes, bool non_ascii_too, bool keep_layout = false) {
@@ -234,7 +216,7 @@ std::string JsonText(const json::value& value) {
   std::string text;
   text.reserve(serialized.size());
   for (std::string_view rest = serialized; !rest.empty();) {
-    const Control control = ControlAt(rest);
+    const ControlCharacter control = ControlAt(rest);
     if (control.bytes == 0) {
       text += rest.front();
     } else {

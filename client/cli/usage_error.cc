@@ -5,6 +5,7 @@
 
 #include "client/cli/command_tree.h"
 #include "client/cli/help.h"
+#include "kv/base/shell_word.h"
 #include "kv/base/suggest.h"
 
 namespace decree::cli {
@@ -86,10 +87,11 @@ std::string PluralCommand(const CLI::App& program, const CLI::App& command) {
 int UnexpectedArgument(const CommandWords& command, const std::string& word, Context& context) {
   const bool has_prefix = std::ranges::any_of(
       command.options, [](const OptionWords& option) { return option.names.back() == "--prefix"; });
-  const std::string hint =
-      has_prefix && command.arguments.empty()
-          ? HelpHint(command, command.path + " --prefix " + ShownArgument(word))
-          : "the usage is `" + Synopsis(command) + "`; " + HelpHint(command);
+  // A word that is shortened or hidden in the message would be another prefix.
+  const std::string prefix = ShownArgument(word) == Printable(word) ? ShellWord(word) : "PREFIX";
+  const std::string hint = has_prefix && command.arguments.empty()
+                               ? HelpHint(command, command.path + " --prefix " + prefix)
+                               : "the usage is `" + Synopsis(command) + "`; " + HelpHint(command);
   return context.FailWith(kExitUsage, "unexpected argument '" + ShownArgument(word) + "'", hint);
 }
 

@@ -8,6 +8,7 @@
 #include <set>
 
 #include "kv/base/cluster_name.h"
+#include "kv/base/shell_word.h"
 #include "server/daemon/last_resort.h"
 #include "server/daemon/settings.h"
 #include "server/embedded/offline_salvage.h"
@@ -165,7 +166,7 @@ std::string WarnOfOtherOwners(const std::vector<std::string>& dirs) {
     const std::string owner = std::to_string(status.st_uid) + ":" + std::to_string(status.st_gid);
     text += "decreed: warning: " + dir + " belongs to another user, who may be unable to read " +
             "the files that this command creates. Before starting the node, run: chown -R " +
-            owner + " " + dir + "/\n";
+            owner + " " + ShellPath(dir + "/") + "\n";
   }
   return text;
 }

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "client/bulk/location/scratch_directory.h"
-#include "client/cli/bulk/resumable_job.h"
 #include "client/cli/input/record_fields.h"
+#include "kv/base/shell_word.h"
 #include "kv/base/url.h"
 
 namespace decree::cli {
@@ -172,7 +172,7 @@ std::optional<ChosenBackup> ChooseBackup(Context& context, const BackupTarget& t
       repository ? repository->Choose(choice.at_ms) : repository.error();
   if (index) return ChosenBackup{*std::move(repository), *std::move(index)};
   const std::string other_backup =
-      "run `decree backups list " + ShellWord(target.text) + "`, and choose a backup with --at";
+      "run `decree backups list " + ShellPath(target.text) + "`, and choose a backup with --at";
   *exit = FailAtLocation(context, target, index.error(),
                          index.error() == Errc::kCorruption ? other_backup : "");
   return std::nullopt;

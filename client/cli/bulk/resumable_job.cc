@@ -1,23 +1,18 @@
 #include "client/cli/bulk/resumable_job.h"
 
 #include <algorithm>
-#include <cctype>
 #include <ostream>
 #include <utility>
 
 #include "client/cli/command_tree.h"
 #include "client/src/transport/node_calls.h"
 #include "kv/base/check.h"
+#include "kv/base/shell_word.h"
 
 namespace decree::cli {
 namespace {
 
 constexpr char kResumeFlag[] = "--resume";
-
-bool IsShellSafe(char c) {
-  return std::isalnum(static_cast<unsigned char>(c)) != 0 ||
-         std::string_view("_-+./:,@%").find(c) != std::string_view::npos;
-}
 
 bool IsFlagOption(const CLI::Option& option) { return option.get_expected_max() == 0; }
 
@@ -49,20 +44,6 @@ std::string OptionsText(const CLI::App& command, const JobOptions& options) {
 }
 
 }  // namespace
-
-std::string ShellWord(const std::string& word) {
-  if (!word.empty() && std::ranges::all_of(word, IsShellSafe)) return word;
-  const bool printable = Printable(word) == word;
-  std::string quoted = printable ? "'" : "$'";
-  for (const char c : word) {
-    if (printable) {
-      quoted += c == '\'' ? std::string(R"('\'')") : std::string(1, c);
-    } else {
-      quoted += IsShellSafe(c) ? std::string(1, c) : "\\x" + ToHex(std::string_view(&c, 1));
-    }
-  }
-  return quoted + "'";
-}
 
 Result<std::uint64_t> FetchClusterId(Context& context) {
   // The client's errors tell more, such as that a token was refused.
@@ -98,7 +79,7 @@ std::string ResumableJob::ResumeCommandWith(const JobOptions& remembered) const 
   const bool has_flag = command_.get_option_no_throw(kResumeFlag) != nullptr;
   return program.get_name() + OptionsText(program, GivenOptions(program)) + " " +
          command_.get_name() + (has_flag ? " --resume" : "") + OptionsText(command_, options) +
-         " " + ShellWord(path_.starts_with('-') ? "./" + path_ : path_);
+         " " + ShellPath(path_);
 }
 
 std::string ResumableJob::HowToRestart(const std::string& state_path) const {

@@ -52,7 +52,4 @@ class ResumableJob {
 // Identifies the cluster, whichever of its nodes --endpoints names.
 Result<std::uint64_t> FetchClusterId(Context& context);
 
-// One word for a shell, without control characters.
-std::string ShellWord(const std::string& word);
-
 }  // namespace decree::cli

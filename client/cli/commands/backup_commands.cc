@@ -15,6 +15,7 @@
 #include "client/cli/progress.h"
 #include "client/src/transport/node_calls.h"
 #include "decree/backup.h"
+#include "kv/base/shell_word.h"
 #include "kv/base/time_text.h"
 
 namespace decree::cli {
@@ -326,7 +327,7 @@ int VerifyLocationBackup(Context& context, const BackupTarget& target, const Bac
   for (const auto& [shard, error] : report->damaged) run.AddDamage(context, shard, error);
   if (!run.damaged.empty()) {
     context.err << "  next: later backups may share the damaged files; run `decree backup --full "
-                << ShellWord(target.text) << "`\n";
+                << ShellPath(target.text) << "`\n";
   }
   return Report(context, run, backup);
 }

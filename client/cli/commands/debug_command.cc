@@ -6,6 +6,7 @@
 #include "client/cli/bench_machine.h"
 #include "client/cli/context.h"
 #include "client/src/transport/node_calls.h"
+#include "kv/base/shell_word.h"
 
 namespace decree::cli {
 namespace {
@@ -132,10 +133,9 @@ int MakeBundle(Context& context, const std::string& folder) {
                 << bundle.missing();
   }
   if (bundle.answers() == 0) return kExitUnreachable;
-  const std::string shown = context.ForOutput(folder);
-  context.out << bundle.answers() << " responses saved in " << shown
-              << " (no keys or values); review the files, then run: tar -czf " << shown
-              << ".tar.gz " << shown << '\n';
+  context.out << bundle.answers() << " responses saved in " << context.ForOutput(folder)
+              << " (no keys or values); review the files, then run: tar -czf "
+              << ShellPath(folder + ".tar.gz") << ' ' << ShellPath(folder) << '\n';
   return kExitOk;
 }
 

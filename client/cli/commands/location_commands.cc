@@ -8,10 +8,10 @@
 #include "client/bulk/location/fetch.h"
 #include "client/bulk/location/prune.h"
 #include "client/cli/bulk/backup_target.h"
-#include "client/cli/bulk/resumable_job.h"
 #include "client/cli/context.h"
 #include "client/cli/interrupt.h"
 #include "client/cli/progress.h"
+#include "kv/base/shell_word.h"
 #include "kv/base/time_text.h"
 
 namespace decree::cli {
@@ -123,9 +123,7 @@ std::string NextStepOfFetch(const Error& error, const LocationArgs& args, const 
   if (error == Errc::kLocked) return {};
   if (error == Errc::kCorruption) return "choose an earlier backup with --at";
   return "the directory is incomplete; run `decree backups fetch --at " + time + " " +
-         ShellWord(args.url) + " " +
-         ShellWord(args.directory.starts_with('-') ? "./" + args.directory : args.directory) +
-         "` to resume";
+         ShellWord(args.url) + " " + ShellPath(args.directory) + "` to resume";
 }
 
 int FetchBackup(Context& context, const BackupTarget& target, const LocationArgs& args) {

@@ -11,6 +11,7 @@
 #include "client/cli/interrupt.h"
 #include "client/cli/progress.h"
 #include "kv/base/check.h"
+#include "kv/base/shell_word.h"
 #include "kv/base/time_text.h"
 
 namespace decree::cli {
@@ -98,7 +99,7 @@ int RestoreCommand::FromLocation() {
   context_.out.flush();
   context_.err << "note: the backup was made by another cluster. To back this one up to the same "
                   "location, run `decree backup --take-over "
-               << ShellWord(source_.text) << "` once\n";
+               << ShellPath(source_.text) << "` once\n";
   return exit;
 }
 
@@ -164,7 +165,7 @@ std::string RestoreCommand::NextStep(const Error& error) const {
   if (source_.location) pinned["--at"] = FormatRfc3339(time_ms_);
   if (error == Errc::kCorruption) {
     if (source_.location) return "choose an earlier backup with --at; see `decree backups list`";
-    return "run `decree backup verify " + ShellWord(source_.text) + "` to list the damaged shards";
+    return "run `decree backup verify " + ShellPath(source_.text) + "` to list the damaged shards";
   }
   if (!args_.prefix && (error == Errc::kConflict || error == Errc::kPreconditionFailed)) {
     return "restore into a new cluster that no other client writes to";
