@@ -12,7 +12,7 @@ namespace {
 
 using Unique = std::map<std::string, std::string>;
 
-// Later lines win, as they do in the store. Expiries are dropped, because every record is verified.
+// Expiries are dropped, because every record is verified.
 Status ReadFile(const DemoArgs& args, Context& context, Unique& records) {
   const auto bytes = input::OpenInput(args.input, context.in);
   if (!bytes) return bytes.error();

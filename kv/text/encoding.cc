@@ -1,79 +1,82 @@
 #include "kv/text/encoding.h"
 
 #include <array>
+#include <cerrno>
+#include <cstdint>
+#include <utility>
+
+#include "kv/base/utf8.h"
 
 namespace decree::text {
 namespace {
 
-void AppendCodePoint(std::uint32_t point, std::string& out) {
-  if (point < 0x80) return out.push_back(static_cast<char>(point));
-  const unsigned continuations = point < 0x800 ? 1 : point < 0x10000 ? 2 : 3;
-  constexpr std::array<std::uint32_t, 4> kLeadBits = {0, 0xC0, 0xE0, 0xF0};
-  out.push_back(static_cast<char>(kLeadBits[continuations] | (point >> (6 * continuations))));
-  for (unsigned i = continuations; i > 0; --i) {
-    out.push_back(static_cast<char>(0x80 | ((point >> (6 * (i - 1))) & 0x3F)));
-  }
+iconv_t OpenIconv(const std::string& from, const std::string& to) {
+  iconv_t descriptor = iconv_open(to.c_str(), from.c_str());
+  return reinterpret_cast<std::intptr_t>(descriptor) == -1 ? nullptr : descriptor;
 }
 
 }  // namespace
 
-std::string_view EncodingName(Encoding encoding) {
-  if (encoding == Encoding::kUtf8) return "UTF-8";
-  return encoding == Encoding::kUtf16Le ? "UTF-16LE" : "UTF-16BE";
+std::string DeclaredEncoding(std::string_view head, const std::string& unmarked) {
+  using std::string_view_literals::operator""sv;
+  // The mark of UTF-32LE starts with that of UTF-16LE.
+  constexpr auto kMarks = std::to_array<std::pair<std::string_view, const char*>>({
+      {kByteOrderMark, kUtf8},
+      {"\xFF\xFE\0\0"sv, "UTF-32LE"},
+      {"\0\0\xFE\xFF"sv, "UTF-32BE"},
+      {"\xFF\xFE", "UTF-16LE"},
+      {"\xFE\xFF", "UTF-16BE"},
+  });
+  for (const auto& [mark, encoding] : kMarks) {
+    if (head.starts_with(mark)) return encoding;
+  }
+  return unmarked;
 }
 
-std::string_view ByteOrderMark(Encoding encoding) {
-  if (encoding == Encoding::kUtf8) return "\xEF\xBB\xBF";
-  return encoding == Encoding::kUtf16Le ? "\xFF\xFE" : "\xFE\xFF";
+bool IsKnownEncoding(const std::string& name) {
+  // To iconv, an empty name means the locale's encoding, and //IGNORE drops characters.
+  if (name.empty() || name.find('/') != std::string::npos) return false;
+  std::string none;
+  return Converter(name).Finish(none);
 }
 
-Encoding DetectEncoding(std::string_view head) {
-  for (const Encoding encoding : {Encoding::kUtf8, Encoding::kUtf16Le, Encoding::kUtf16Be}) {
-    if (head.starts_with(ByteOrderMark(encoding))) return encoding;
-  }
-  constexpr std::size_t kInspectedBytes = 256;
-  head = head.substr(0, kInspectedBytes);
-  std::array<std::size_t, 2> zeros = {0, 0};  // at even and at odd offsets
-  for (std::size_t i = 0; i < head.size(); ++i) zeros[i % 2] += head[i] == '\0' ? 1U : 0U;
-  const auto dominates = [&](std::size_t parity) {
-    return zeros[parity] >= 3 && zeros[parity] * 4 >= head.size() &&
-           zeros[1 - parity] * 8 < zeros[parity];
-  };
-  if (dominates(1)) return Encoding::kUtf16Le;
-  return dominates(0) ? Encoding::kUtf16Be : Encoding::kUtf8;
+bool IsText(std::string_view bytes) {
+  return bytes.find('\0') == std::string_view::npos && IsUtf8(bytes);
 }
 
-bool Decoder::Append(std::string_view bytes, std::string& out) {
-  if (encoding_ == Encoding::kUtf8) {
-    out.append(bytes);
-    return true;
-  }
-  for (const char c : bytes) {
-    const std::uint32_t byte = static_cast<unsigned char>(c);
-    if (!first_byte_) {
-      first_byte_ = byte;
-      continue;
-    }
-    const std::uint32_t unit =
-        encoding_ == Encoding::kUtf16Le ? (byte << 8) | *first_byte_ : (*first_byte_ << 8) | byte;
-    first_byte_.reset();
-    if (!AppendUnit(unit, out)) return false;
-  }
-  return true;
+Converter::Converter(const std::string& from, const std::string& to)
+    : same_(from == to), descriptor_(same_ ? nullptr : OpenIconv(from, to)) {}
+
+Converter::~Converter() {
+  if (descriptor_ != nullptr) iconv_close(descriptor_);
 }
 
-bool Decoder::AppendUnit(std::uint32_t unit, std::string& out) {
-  const bool low = unit >= 0xDC00 && unit <= 0xDFFF;
-  if (low != (high_surrogate_ != 0)) return false;
-  if (low) {
-    AppendCodePoint(0x10000 + ((high_surrogate_ - 0xD800) << 10) + (unit - 0xDC00), out);
-    high_surrogate_ = 0;
-  } else if (unit >= 0xD800 && unit < 0xDC00) {
-    high_surrogate_ = unit;
-  } else {
-    AppendCodePoint(unit, out);
+bool Converter::Append(std::string_view bytes, std::string& out) {
+  (same_ ? out : pending_).append(bytes);
+  if (same_) return true;
+  char* in = pending_.data();
+  std::size_t left = pending_.size();
+  const bool valid = Convert(&in, &left, out);
+  pending_.erase(0, pending_.size() - left);
+  return valid;
+}
+
+// Some encodings hold a letter back until they know whether an accent follows.
+bool Converter::Finish(std::string& out) {
+  return same_ || (pending_.empty() && Convert(nullptr, nullptr, out));
+}
+
+bool Converter::Convert(char** in, std::size_t* in_left, std::string& out) {
+  if (descriptor_ == nullptr) return false;
+  std::array<char, std::size_t{32} << 10> piece;
+  int error = E2BIG;
+  while (error == E2BIG) {
+    char* end = piece.data();
+    std::size_t room = piece.size();
+    error = iconv(descriptor_, in, in_left, &end, &room) == SIZE_MAX ? errno : 0;
+    out.append(piece.data(), end);
   }
-  return true;
+  return error == 0 || error == EINVAL;  // EINVAL: the input ends within a character
 }
 
 }  // namespace decree::text

@@ -1,38 +1,44 @@
-// Recognizes the encoding of a text file and converts UTF-16 to UTF-8.
+// Converts text between encodings, which have the names that `iconv -l` lists.
 #pragma once
 
-#include <cstdint>
-#include <optional>
+#include <iconv.h>
+
 #include <string>
 #include <string_view>
 
 namespace decree::text {
 
-// kUtf8 input is never validated or converted, so it also carries arbitrary bytes.
-enum class Encoding { kUtf8, kUtf16Le, kUtf16Be };
+inline constexpr char kUtf8[] = "UTF-8";
+inline constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";  // in UTF-8
 
-std::string_view EncodingName(Encoding encoding);  // "UTF-16LE"
-std::string_view ByteOrderMark(Encoding encoding);
+// The encoding that a byte-order mark at the start of `head` declares, or else `unmarked`.
+std::string DeclaredEncoding(std::string_view head, const std::string& unmarked = kUtf8);
 
-// From a file's first bytes: its byte-order mark, or else the zero bytes of ASCII text in UTF-16.
-Encoding DetectEncoding(std::string_view head);
+bool IsKnownEncoding(const std::string& name);
 
-// Converts a stream that arrives in pieces of any size.
-class Decoder {
+// Whether it is UTF-8 without a zero byte. UTF-16 and most binary files have zero bytes.
+bool IsText(std::string_view bytes);
+
+// Converts a stream that arrives in pieces of any size. If both encodings are the same, it passes
+// any bytes through.
+class Converter {
  public:
-  explicit Decoder(Encoding encoding) : encoding_(encoding) {}
+  explicit Converter(const std::string& from, const std::string& to = kUtf8);
+  ~Converter();
+  Converter(const Converter&) = delete;
+  Converter& operator=(const Converter&) = delete;
 
-  // Appends UTF-8. Returns false at an unpaired surrogate, after appending the text before it.
+  // Returns false at an invalid character, after appending the text before it.
   bool Append(std::string_view bytes, std::string& out);
-  // Whether the input so far ends between two characters.
-  bool complete() const { return !first_byte_ && high_surrogate_ == 0; }
+  // Ends the stream. Returns false if that is within a character.
+  bool Finish(std::string& out);
 
  private:
-  bool AppendUnit(std::uint32_t unit, std::string& out);
+  bool Convert(char** in, std::size_t* in_left, std::string& out);
 
-  Encoding encoding_;
-  std::optional<std::uint32_t> first_byte_;
-  std::uint32_t high_surrogate_ = 0;
+  const bool same_;
+  iconv_t descriptor_;   // null if `same_`, or if an encoding is unknown
+  std::string pending_;  // the start of a character
 };
 
 }  // namespace decree::text

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 #include "kv/text/whole_text.h"
 
@@ -22,10 +23,6 @@ std::size_t FindCrOrLf(std::string_view text, std::size_t from) {
   return std::string_view::npos;
 }
 
-Error InvalidText(Encoding encoding) {
-  return {Errc::kInvalidArgument, "the text is not valid " + std::string(EncodingName(encoding))};
-}
-
 }  // namespace
 
 Result<Head> ReadHead(ByteSource& source, std::size_t size,
@@ -42,12 +39,10 @@ Result<Head> ReadHead(ByteSource& source, std::size_t size,
   return head;
 }
 
-TextReader::TextReader(const Head& head, Encoding encoding, ByteSource* rest)
-    : encoding_(encoding), decoder_(encoding), rest_(head.complete ? nullptr : rest) {
-  const std::string_view mark = ByteOrderMark(encoding);
-  bytes_read_ = head.bytes.starts_with(mark) ? mark.size() : 0;
-  Decode(std::string_view(head.bytes).substr(bytes_read_));
-  if (head.complete && !decoder_.complete()) input_status_ = InvalidText(encoding_);
+TextReader::TextReader(const Head& head, std::string encoding, ByteSource* rest)
+    : encoding_(std::move(encoding)), converter_(encoding_), rest_(rest) {
+  Decode(head.bytes, head.complete);
+  if (buffer_.starts_with(kByteOrderMark)) begin_ = kByteOrderMark.size();
 }
 
 std::optional<Line> TextReader::ReadLine() {
@@ -79,8 +74,9 @@ std::optional<Line> TextReader::ReadPiece() {
 }
 
 std::uint64_t TextReader::offset() const {
-  const std::uint64_t unread = buffered().size() * (encoding_ == Encoding::kUtf8 ? 1 : 2);
-  return bytes_read_ - std::min(unread, bytes_read_);
+  if (buffered().empty()) return bytes_read_;
+  const double scale = static_cast<double>(bytes_read_) / static_cast<double>(bytes_decoded_);
+  return bytes_read_ - static_cast<std::uint64_t>(static_cast<double>(buffered().size()) * scale);
 }
 
 // Reads on if the buffer ends in a CR, which may be half of a CRLF.
@@ -106,11 +102,13 @@ Line TextReader::Take(std::size_t size) {
   return line;
 }
 
-void TextReader::Decode(std::string_view bytes) {
+void TextReader::Decode(std::string_view bytes, bool last) {
+  const std::size_t before = buffer_.size();
+  const bool valid = converter_.Append(bytes, buffer_) && (!last || converter_.Finish(buffer_));
   bytes_read_ += bytes.size();
-  if (decoder_.Append(bytes, buffer_)) return;
-  input_status_ = InvalidText(encoding_);
-  rest_ = nullptr;
+  bytes_decoded_ += buffer_.size() - before;
+  if (!valid) input_status_ = Error(Errc::kInvalidArgument, "the text is not valid " + encoding_);
+  if (!valid || last) rest_ = nullptr;
 }
 
 bool TextReader::Fill() {
@@ -119,14 +117,13 @@ bool TextReader::Fill() {
   begin_ = 0;
   std::array<char, kPieceBytes> piece;
   const auto read = rest_->Read(piece.data(), piece.size());
-  if (read && *read > 0) {
-    Decode({piece.data(), *read});
-    return true;
+  if (!read) {
+    rest_ = nullptr;
+    input_status_ = read.error();
+    return false;
   }
-  rest_ = nullptr;
-  if (!decoder_.complete()) input_status_ = InvalidText(encoding_);
-  if (!read) input_status_ = read.error();
-  return false;
+  Decode({piece.data(), *read}, /*last=*/*read == 0);
+  return true;
 }
 
 bool TextReader::Failed() {

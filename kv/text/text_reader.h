@@ -17,7 +17,7 @@ namespace decree::text {
 // Holds the largest value, 1 MiB, at six characters per byte.
 inline constexpr std::size_t kMaxLineBytes = std::size_t{8} << 20;
 
-// The start of an input, from which a caller detects its encoding and format.
+// The start of an input, from which a caller learns its encoding and format.
 struct Head {
   std::string bytes;
   bool complete = false;  // nothing follows
@@ -38,7 +38,7 @@ struct Line {
 class TextReader {
  public:
   // Reads `head`, without its byte-order mark, and then `rest`, which may be null.
-  TextReader(const Head& head, Encoding encoding, ByteSource* rest);
+  TextReader(const Head& head, std::string encoding, ByteSource* rest);
 
   // LF and CRLF always end a line. A CR by itself does unless this is turned off.
   void set_cr_ends_line(bool ends) { cr_ends_line_ = ends; }
@@ -49,22 +49,23 @@ class TextReader {
   const Status& status() const { return status_; }
 
   std::string_view buffered() const { return std::string_view(buffer_).substr(begin_); }
-  std::uint64_t offset() const;  // input bytes consumed; an estimate for UTF-16
+  std::uint64_t offset() const;  // input bytes consumed; exact only for UTF-8
 
  private:
   std::size_t FindEnding(std::size_t from);
   Line Take(std::size_t size);
-  void Decode(std::string_view bytes);
+  void Decode(std::string_view bytes, bool last);
   bool Fill();
   bool Failed();
 
-  const Encoding encoding_;
-  Decoder decoder_;
+  const std::string encoding_;
+  Converter converter_;
   ByteSource* rest_;  // null once it has ended
   bool cr_ends_line_ = true;
   std::string buffer_;
   std::size_t begin_ = 0;
   std::uint64_t bytes_read_ = 0;
+  std::uint64_t bytes_decoded_ = 0;  // what those have become
   std::uint64_t line_ = 1;
   Status input_status_;  // reported once the text before the failure has been read
   Status status_;

@@ -15,22 +15,10 @@ std::string_view TakeContentLine(std::string_view& content) {
   std::string_view line = content.substr(0, content.find('\n'));
   content.remove_prefix(std::min(line.size() + 1, content.size()));
   // Concatenated files have a byte-order mark at the start of each.
-  const std::string_view mark = text::ByteOrderMark(text::Encoding::kUtf8);
-  if (line.starts_with(mark)) line.remove_prefix(mark.size());
+  if (line.starts_with(text::kByteOrderMark)) line.remove_prefix(text::kByteOrderMark.size());
   line.remove_prefix(std::min(line.find_first_not_of(kSpace), line.size()));
   if (line.starts_with('#')) return {};
   return line.substr(0, line.find_last_not_of(kSpace) + 1);
-}
-
-// Exact for ASCII, which is all that a line has outside the name.
-std::string EncodeAscii(std::string_view ascii, text::Encoding encoding) {
-  std::string bytes;
-  for (const char c : ascii) {
-    if (encoding == text::Encoding::kUtf16Be) bytes.push_back('\0');
-    bytes.push_back(c);
-    if (encoding == text::Encoding::kUtf16Le) bytes.push_back('\0');
-  }
-  return bytes;
 }
 
 Result<std::vector<TokenEntry>> DecodeAuthFile(std::string_view bytes) {
@@ -71,13 +59,15 @@ Result<std::string> AuthFileAddition(std::string_view bytes, const TokenEntry& e
   auto wanted = DecodeAuthFile(bytes);
   if (!wanted) return wanted.error();
   wanted->push_back(entry);
-  const text::Encoding encoding = text::DetectEncoding(bytes);
+  const std::string encoding = text::DeclaredEncoding(bytes);
   std::string content;
-  text::Decoder(encoding).Append(bytes, content);
+  text::Converter(encoding).Append(bytes, content);
   const auto has = [&content](const char* part) { return content.find(part) != std::string::npos; };
   const std::string ending = has("\r\n") ? "\r\n" : has("\r") && !has("\n") ? "\r" : "\n";
   const bool ended = content.empty() || content.ends_with(ending.back());
-  std::string addition = EncodeAscii((ended ? "" : ending) + ToLine(entry) + ending, encoding);
+  const std::string line = (ended ? "" : ending) + ToLine(entry) + ending;
+  std::string addition;
+  text::Converter(text::kUtf8, encoding).Append(line, addition);
   const auto result = DecodeAuthFile(std::string(bytes) + addition);
   if (!result || *result != *wanted) {
     return Error(Errc::kInvalidArgument, "the name cannot be written in the file's encoding");

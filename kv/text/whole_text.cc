@@ -20,17 +20,18 @@ Result<std::string> ReadBytes(ByteSource& source, std::size_t max_bytes) {
 }
 
 Result<std::string> DecodeText(std::string_view bytes) {
-  const Encoding encoding = DetectEncoding(bytes);
-  if (bytes.starts_with(ByteOrderMark(encoding))) {
-    bytes.remove_prefix(ByteOrderMark(encoding).size());
-  }
+  const std::string encoding = DeclaredEncoding(bytes);
   std::string text;
-  Decoder decoder(encoding);
-  if (!decoder.Append(bytes, text) || !decoder.complete()) {
-    return Error(Errc::kInvalidArgument, "line " + std::to_string(LineAt(text, text.size())) +
-                                             " is not valid " +
-                                             std::string(EncodingName(encoding)));
+  Converter converter(encoding);
+  if (!converter.Append(bytes, text) || !converter.Finish(text)) {
+    return Error(Errc::kInvalidArgument,
+                 "line " + std::to_string(LineAt(text, text.size())) + " is not valid " + encoding);
   }
+  if (const std::size_t zero = text.find('\0'); zero != std::string::npos) {
+    return Error(Errc::kInvalidArgument, "line " + std::to_string(LineAt(text, zero)) +
+                                             " has a zero byte; save the file as UTF-8 text");
+  }
+  if (text.starts_with(kByteOrderMark)) text.erase(0, kByteOrderMark.size());
   if (text.find('\n') == std::string::npos) std::replace(text.begin(), text.end(), '\r', '\n');
   return text;
 }

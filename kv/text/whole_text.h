@@ -15,8 +15,8 @@ namespace decree::text {
 // kTooLarge as soon as the input exceeds `max_bytes`, without reading the rest.
 Result<std::string> ReadBytes(ByteSource& source, std::size_t max_bytes);
 
-// UTF-8 without a byte-order mark, from UTF-8 or UTF-16. In a text without any LF, each CR becomes
-// one, so callers need to handle only LF and CRLF.
+// UTF-8 without a byte-order mark, from UTF-8 or from the encoding that such a mark declares. In a
+// text without any LF, each CR becomes one, so callers need to handle only LF and CRLF.
 Result<std::string> DecodeText(std::string_view bytes);
 
 // ReadBytes, then DecodeText.

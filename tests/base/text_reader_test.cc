@@ -34,7 +34,7 @@ TEST(TextReaderTest, LinesSurviveAnyEncodingEndingAndReadSize) {
       }
       if (&line != &lines.back() || random.Chance(0.5)) units += kEndings[random.Below(3)];
     }
-    const Encoding encoding = seed % 2 == 0 ? Encoding::kUtf16Le : Encoding::kUtf16Be;
+    const char* encoding = seed % 2 == 0 ? "UTF-16LE" : "UTF-16BE";
     test::SteppedSource source(test::Utf16Bytes(units, encoding), random.Between(1, 7));
     TextReader reader(ReadHead(source, 2).value(), encoding, &source);
     EXPECT_EQ(ReadAllLines(reader), lines) << "seed " << seed;
@@ -42,8 +42,14 @@ TEST(TextReaderTest, LinesSurviveAnyEncodingEndingAndReadSize) {
   }
 }
 
+TEST(TextReaderTest, ReadsTheLastLetterOfAnEncodingWithCombiningAccents) {
+  test::SteppedSource source("a\nb", 1);
+  TextReader reader({}, "CP1258", &source);
+  EXPECT_EQ(ReadAllLines(reader), (std::vector<std::string>{"a", "b"}));
+}
+
 TEST(TextReaderTest, ACrCanBeData) {
-  TextReader reader({"a\rb\r\nc\r", true}, Encoding::kUtf8, nullptr);
+  TextReader reader({"a\rb\r\nc\r", true}, kUtf8, nullptr);
   reader.set_cr_ends_line(false);
   EXPECT_EQ(ReadAllLines(reader), (std::vector<std::string>{"a\rb", "c"}));
 }
@@ -51,7 +57,7 @@ TEST(TextReaderTest, ACrCanBeData) {
 TEST(TextReaderTest, RefusesAnEndlessLineSoonAfterTheLimit) {
   for (const char filler : {'x', '\r'}) {
     test::SteppedSource source("first\n", SIZE_MAX, filler);
-    TextReader reader({}, Encoding::kUtf8, &source);
+    TextReader reader({}, kUtf8, &source);
     reader.set_cr_ends_line(false);
     EXPECT_EQ(ReadAllLines(reader), std::vector<std::string>{"first"});
     ASSERT_FALSE(reader.status());
@@ -62,8 +68,7 @@ TEST(TextReaderTest, RefusesAnEndlessLineSoonAfterTheLimit) {
 }
 
 TEST(TextReaderTest, ReportsTruncatedUtf16AtItsLine) {
-  TextReader reader({test::Utf16Bytes(u"a\nb", Encoding::kUtf16Le) + "c", true}, Encoding::kUtf16Le,
-                    nullptr);
+  TextReader reader({test::Utf16Bytes(u"a\nb", "UTF-16LE") + "c", true}, "UTF-16LE", nullptr);
   EXPECT_EQ(ReadAllLines(reader), std::vector<std::string>{"a"});
   ASSERT_FALSE(reader.status());
   EXPECT_EQ(reader.status().error().detail(), "line 2: the text is not valid UTF-16LE");

@@ -18,8 +18,7 @@ TEST(TokenFileTest, AnAdditionKeepsEverySpellingOfAnAuthFileValid) {
   for (const std::string& file :
        {line, line + "\n", line + "\r\n", "# c\r" + line + "\r", "# c\r" + line, line + "\n# c",
         line + "\n# c\r", line + "  # owner", "\uFEFF# c\n\n  " + line + " \n",
-        test::Utf16Bytes(wide, text::Encoding::kUtf16Le),
-        test::Utf16Bytes(wide + u"\r\n", text::Encoding::kUtf16Be)}) {
+        test::Utf16Bytes(wide, "UTF-16LE"), test::Utf16Bytes(wide + u"\r\n", "UTF-16BE")}) {
     const auto addition = AuthFileAddition(file, EntryNamed("new"));
     ASSERT_TRUE(addition) << file << addition.error();
     EXPECT_EQ(ParseAuthFile(text::DecodeText(file + *addition).value()).value(),
@@ -44,7 +43,7 @@ TEST(TokenFileTest, ANameIsOneWordThatStartsNoComment) {
 TEST(TokenFileTest, ReadsATokenAsEditorsSaveIt) {
   for (const std::string& file :
        {std::string("abc"), std::string("\uFEFFabc\r\n"), std::string("# ops\n abc # old\n"),
-        test::Utf16Bytes(u"\uFEFFabc\r\n", text::Encoding::kUtf16Le)}) {
+        test::Utf16Bytes(u"\uFEFFabc\r\n", "UTF-16LE")}) {
     std::istringstream in(file);
     EXPECT_EQ(ReadTokenFile(in).value(), "abc") << file;
   }

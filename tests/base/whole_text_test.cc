@@ -13,11 +13,16 @@ TEST(WholeTextTest, DecodesMarksUtf16AndCrEndings) {
   EXPECT_EQ(DecodeText("\uFEFFa\r\nb").value(), "a\r\nb");
   EXPECT_EQ(DecodeText("a\rb\r").value(), "a\nb\n");
   EXPECT_EQ(DecodeText("a\rb\n").value(), "a\rb\n");
-  EXPECT_EQ(DecodeText(test::Utf16Bytes(u"\uFEFF\u00E9\n", Encoding::kUtf16Be)).value(),
-            "\u00E9\n");
-  const auto cut = DecodeText(test::Utf16Bytes(u"\uFEFFa\n", Encoding::kUtf16Le) + "b");
+  EXPECT_EQ(DecodeText(test::Utf16Bytes(u"\uFEFF\u00E9\n", "UTF-16BE")).value(), "\u00E9\n");
+  const auto cut = DecodeText(test::Utf16Bytes(u"\uFEFFa\n", "UTF-16LE") + "b");
   ASSERT_FALSE(cut);
   EXPECT_EQ(cut.error().detail(), "line 2 is not valid UTF-16LE");
+}
+
+TEST(WholeTextTest, RefusesUtf16WithoutAMark) {
+  const auto text = DecodeText(test::Utf16Bytes(u"data = 'd'\n", "UTF-16LE"));
+  ASSERT_FALSE(text);
+  EXPECT_EQ(text.error().detail(), "line 1 has a zero byte; save the file as UTF-8 text");
 }
 
 TEST(WholeTextTest, StopsReadingAtTheLimit) {

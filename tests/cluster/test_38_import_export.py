@@ -3,7 +3,9 @@ import csv
 import gzip
 import json
 import os
+import re
 import resource
+import shlex
 import shutil
 import subprocess
 import time
@@ -59,6 +61,30 @@ def test_exports_keep_bytes_and_expiries(cluster):
         expect({row["key"]: row["value"] for row in csv.DictReader(file)} == rows, "gzip differs")
 
 
+def test_a_tsv_export_drops_no_ttl_unasked_and_prints_how_to_import_it(cluster):
+    node = cluster.first(shards=2)
+    values = {"bytes": bytes(range(256)), "=key": b"=1+1", "quoted": b'"=1+1"', "balance": b"-5",
+              "path": b"C:\\temp\\new", "session": b"s"}
+    for key, value in values.items():
+        ttl = "?ttl=1h" if key == "session" else ""
+        expect(node.call("PUT", f"/v1/kv/{key}{ttl}", value).status == 201, key)
+    path = cluster.path("a b;c.tsv")
+    for target in (path, "-"):
+        refused = cluster.cli("export", "--format", "tsv", target)
+        expect(refused.returncode == 1 and b"--drop-ttl" in refused.stderr, f"{refused}")
+    expect(not [name for name in os.listdir(cluster.folder) if ".tsv" in name], "a file is left")
+    said = _ok(cluster, "export", "--drop-ttl", path).stderr.decode()
+    with open(path, "rb") as file:
+        cells = re.split(rb"[\t\n]", file.read())
+    expect(not [cell for cell in cells if cell.startswith((b"=", b'"'))], f"{cells}")
+    for key in values:
+        node.call("DELETE", f"/v1/kv/{key}")
+    _ok(cluster, *shlex.split(re.search("`decree (import .*)`", said)[1]))
+    for key, value in values.items():
+        got = _get(node, key)
+        expect((got.status, got.body) == (200, value), f"{key}: {got}")
+
+
 def test_an_import_if_absent_leaves_existing_keys_alone(cluster):
     cluster.first(shards=4)
     kept = {f"k{i}": "newer" for i in (*range(0, 3000, 97), *range(1000, 1300))}
@@ -68,9 +94,9 @@ def test_an_import_if_absent_leaves_existing_keys_alone(cluster):
         return "".join(f"{key}\t{value}\n" for key, value in records.items()).encode()
 
     _ok(cluster, "import", "-", stdin=lines(kept))
-    done = _ok(cluster, "-o", "json", "import", "--if-absent",
+    done = _ok(cluster, "-o", "json", "import", "--if-absent", "--repeats", "first",
                _write(cluster, "dump.tsv", lines(dump) + b"k1\trepeated\n"))
-    wanted = {"written": len(dump) - len(kept), "failed": 0, "skipped": len(kept) + 1}
+    wanted = {"written": len(dump) - len(kept), "failed": 0, "skipped": len(kept)}
     expect(json.loads(done.stdout) == wanted, f"{done.stdout!r}")
     rows = map(json.loads, _ok(cluster, "export", "-").stdout.splitlines())
     expect({row["key"]: row["value"] for row in rows} == dump | kept, "other values")
@@ -137,15 +163,18 @@ def test_imports_what_etcdctl_prints(cluster):
             etcd.kill()
     _ok(cluster, "import", "-", stdin=empty)
     expect(_ok(cluster, "scan").stdout == b"", "an empty dump has no records")
-    said = _ok(cluster, "import", "-", stdin=dump).stderr
+    for content, flags, cause in ((dump, (), b"lease"),
+                                  (limited, ("--format", "etcd"), b"--limit")):
+        refused = cluster.cli("import", *flags, "-", stdin=content)
+        expect(refused.returncode == 1 and cause in refused.stderr, f"{refused}")
+    expect(_ok(cluster, "scan").stdout == b"", "a refused dump was written")
+    said = _ok(cluster, "import", "--format", "etcd", "-", stdin=dump).stderr
     expect(b"format: etcd" in said and b"lease" in said and b"--limit" not in said, f"{said!r}")
     refused = cluster.cli("import", "-", stdin=keys)
     expect(refused.returncode == 1 and b"--keys-only" in refused.stderr, f"{refused}")
     for key, value in {**values, "lock": b"me"}.items():
         got = _get(node, key)
         expect((got.status, got.body) == (200, value), f"{key}: {got}")
-    said = _ok(cluster, "import", "--dry-run", "-", stdin=limited).stderr
-    expect(b"--limit" in said, f"no warning about an incomplete dump: {said!r}")
 
 
 def test_huge_input_is_refused_without_reading_it(cluster):
@@ -215,19 +244,20 @@ def test_token_new_never_damages_the_auth_file(cluster):
         _ok(cluster, "--token-file", saved, "put", "k", "v")
 
 
-def test_repeated_keys_are_reported_and_a_prefix_separates_tables(cluster):
+def test_repeated_keys_are_refused_and_a_prefix_separates_tables(cluster):
     cluster.first(shards=2)
     table = b"city,year\nOslo,1\nLima,1\nOslo,2\nLima,2\n"
     path = _write(cluster, "cities.csv", table)
     columns = ("--key-column", "city", "--value-column", "year")
     for arguments in ((path, "--dry-run"), (path, "--prefix", "a/"), ("-", "--prefix", "b/")):
-        said = _ok(cluster, "import", *arguments, *columns, stdin=table).stderr.decode()
-        expect(said.count("repeat an earlier key: 2") == 1 and "Oslo' in line 4" in said, said)
+        refused = cluster.cli("import", *arguments, *columns, stdin=table)
+        expect(refused.returncode == 1 and b"line 4: the key" in refused.stderr, refused)
+        _ok(cluster, "import", *arguments, *columns, "--repeats", "last", stdin=table)
     too_long = cluster.cli("import", path, *columns, "--prefix", "x" * 1021, "--dry-run")
     expect(too_long.returncode == 1 and b"1025 bytes" in too_long.stderr, too_long)
     rows = _ok(cluster, "scan").stdout
     expect(rows == b"a/Lima\t2\na/Oslo\t2\nb/Lima\t2\nb/Oslo\t2\n", rows)
-    expect(b"repeat" not in _ok(cluster, "import", "-", stdin=rows).stderr, "distinct keys")
+    _ok(cluster, "import", "-", stdin=rows)
 
 
 def test_an_import_resumes_only_with_its_prefix(cluster):

@@ -17,10 +17,11 @@ def test_an_import_says_how_it_read_an_ambiguous_file(cluster):
     cluster.first(1, "--log-level", "INFO")
     for content, said in (
             (b"0,1\na,x\nb,y\n", 'the first record is "0", "1"; pass --header'),
-            (b"Values\t\ncity/1\tOslo is cold\n", 'the first record is "Values"; pass --skip 1'),
-            (b'[{"key":"k","flags":null,"value":"T3Nsbw=="}]', "pass --format consul"),
+            (b"Q1\t\ncity/1\tOslo is cold\n", 'the first record is "Q1"; pass --skip 1'),
             (b'{"key":"k","value":"v","expires_at":"2099-06-15T12:00:00Z"}\n', "2099-06-1")):
         expect(said in preview(cluster, content), preview(cluster, content))
+    said = preview(cluster, b'[{"key":"k","flags":null,"value":"T3Nsbw=="}]', status=1)
+    expect("pass --format consul" in said, said)
 
 
 def test_rows_of_a_table_are_stored_as_json(cluster):

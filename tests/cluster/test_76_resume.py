@@ -25,10 +25,12 @@ OPTIONS = {
         "--format": ["csv"], "--header": [], "--no-header": [], "--key-column": ["1"],
         "--value-column": ["2"], "--separator": ["comma"], "--encoding": ["utf-8"],
         "--ttl-unit": ["s"], "--skip": ["1"], "--prefix": ["[[p]]"], "--if-absent": [],
+        "--repeats": ["first"], "--expiry-column": ["until"],
         "--resume": None, "--in-flight": None,
         "--dry-run": None},  # excludes --resume
     "export": {
         "--format": ["csv"], "--prefix": ["r/"], "--snapshot": [], "--resume": None,
+        "--drop-ttl": [],
         "--snapshot-id": None,  # needs an ID: see test_85_bulk_jobs.py
         "--stale": None},  # excludes --resume
     "backup": {
@@ -112,11 +114,12 @@ def test_every_remembered_option_comes_back(cluster):
             if value is None:
                 continue
             path = Path(cluster.path(f"{command}{name}.csv"))
+            extra = ",until" if name == "--expiry-column" else ""
             if command == "import":
-                path.write_text(f"key,value\n{name},1\n,2\n")
+                path.write_text(f"key,value{extra}\n{name},1\n,2\n")
             _break_off(cluster, command, name, *value, path)
             if command == "import":
-                path.write_text(f"key,value\n{name},1\nb,2\n")
+                path.write_text(f"key,value{extra}\n{name},1\nb,2\n")
             resume = [] if command == "backup" else ["--resume"]
             done = _in_folder(cluster, command, *resume, path)
             said = re.search(rf"using the options saved in .*: {name}\b".encode(), done.stderr)
@@ -211,14 +214,6 @@ def test_a_damaged_or_special_state_is_refused(cluster):
         done = _run(cluster, "export", "--resume", cluster.path("out"), status=1)
         expect(b"not a regular file" in done.stderr, f"{done}")
         os.remove(cluster.path(name))
-
-
-def test_the_warning_of_repeated_keys_names_the_record_that_wins(cluster):
-    cluster.first(shards=1)
-    for options, winner, value in ((["--if-absent"], b"first", b"1"), ([], b"last", b"2")):
-        done = _run(cluster, "import", *options, "-", stdin=b"k\t1\nk\t2\n")
-        expect(b"the %s record of a key wins" % winner in done.stderr, f"{done}")
-        expect(_run(cluster, "get", "k").stdout == value, "another record won")
 
 
 def test_a_resumed_export_keeps_its_options_and_its_cluster(cluster):

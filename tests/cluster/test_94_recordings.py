@@ -124,7 +124,8 @@ def _restore_and_import(cluster, name):
     expect(len(exports) >= 2, f"the recording has only {exports}")
     for export in exports:
         keeps_ttls = export.suffix != ".tsv" and name != "0.1.0"
-        _load(cluster, expected, "import", str(export), keeps_ttls=keeps_ttls)
+        flags = ("--format", "tsv") if export.suffix == ".tsv" else ()  # these have escapes
+        _load(cluster, expected, "import", *flags, str(export), keeps_ttls=keeps_ttls)
 
 
 def _configure(cluster, name):

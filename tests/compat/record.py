@@ -153,7 +153,9 @@ def add_contents(folder, tools, plan, expected):
         (folder / "exports").mkdir()
         for ending in ("jsonl", "tsv", "csv", "csv.gz"):
             if ending in usage:
-                steps.cli(cluster, "export", folder / "exports" / f"keys.{ending}", program=program)
+                flags = ["--drop-ttl"] if ending == "tsv" and "--drop-ttl" in usage else []
+                steps.cli(cluster, "export", *flags, folder / "exports" / f"keys.{ending}",
+                          program=program)
 
 
 def add_settings(folder, plan, expected):

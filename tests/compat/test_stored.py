@@ -54,10 +54,11 @@ def test_backups(cluster):
 
 def test_exports(cluster):
     sample = _released_cluster(cluster, 1)
-    for path in (cluster.path("export.jsonl"), cluster.path("export.tsv")):
+    for form in ("jsonl", "tsv"):
+        path = cluster.path(f"export.{form}")
         run_cli(cluster, "export", path, node=cluster.nodes[0], program=release.CLI)
         imported = cluster.first(8)
-        run_cli(cluster, "import", path, node=imported)
+        run_cli(cluster, "import", "--format", form, path, node=imported)
         sample.expect_values(imported)
 
 

@@ -40,9 +40,10 @@ void CheckExports(const std::vector<Record>& records) {
     InputOptions options;
     if (format == RecordFormat::kTsv) {
       // Raw bytes can imitate another format or encoding, so both are stated.
-      file = text::ByteOrderMark(text::Encoding::kUtf8);
-      options = {.format = FileFormat::kTsv, .encoding = text::Encoding::kUtf8, .header = false};
+      file = text::kByteOrderMark;
+      options = {.format = FileFormat::kTsv, .encoding = text::kUtf8, .header = false};
     }
+    options.repeats = cli::input::Repeats::kLast;
     for (const Record& record : records) file += ToLine(format, record) + "\n";
     CheckSameRecords(ReadRecords(file, options), records);
   }
@@ -69,19 +70,20 @@ void Run(std::string_view input) {
 
 std::vector<std::string> Seeds() {
   std::vector<std::string> seeds = {
-      "{tag}1\tvalue\\n\r\n{tag}2\t\"quoted\"\nno tab\n",
+      "{tag}0\tvalue\r\n{tag}1\tvalue\\n\r\n{tag}2\t\"quoted\"\nno tab\n",
       "Title\n\nValue;Key;ttl\n\"a\n\"\"b\";'=c;1s\n",
       "key,value,expires_at,enc\naw==,'+A==,2030-01-01T00:00:00.5+01:00,base64\n",
       "{\"key\":\"a\",\t\"value\":[1.5,{\"b\":null}]}\n{\"key\":1}\n{\"enc\":\"hex\"}\n",
       R"([{"key":"a","flags":0,"value":"MQ=="},{"key":"b","flags":1,"value":null}])",
-      R"({"header":{"cluster_id":1},"kvs":[{"key":"YQ==","lease":5},)"
+      R"({"header":{"cluster_id":1},"kvs":[{"key":"YQ==","lease":0},)"
       R"({"key":"Yg==","value":"MQ=="}],"more":true})",
       R"({"a":"1","b":{"c":[true]}})",
-      R"([{"db":0,"type":"hash","key":{"S":"a"},"hash":{},"ttl":9,"expiration":2e9,"base64":0}])",
-      "a\tpage\\fbreak\nb\t\\N\n\\.\n",
+      R"([{"db":0,"type":"hash","key":{"S":"a"},"hash":{},"ttl":9,"expiresAt":2e9,"base64":0}])",
       test::Gzip("a\t1\n") + test::Gzip("b\t2\n"),
-      test::Utf16Bytes(u"\uFEFFa\t\"\U0001F600\nb\"\r\n", text::Encoding::kUtf16Le)};
+      test::Utf16Bytes(u"\uFEFFa\t\"\U0001F600\nb\"\r\n", "UTF-16LE")};
   for (std::string& seed : seeds) seed.insert(0, Number(0, 1));
+  seeds.push_back(Number(static_cast<std::uint8_t>(FileFormat::kTsv), 1) +
+                  "a\t1\nb\tpage\\fbreak\nc\t\\N\n\\.\n");
   return seeds;
 }
 

@@ -13,16 +13,16 @@ namespace {
 
 // Streaming yields the same text as decoding at once.
 void CheckLines(std::string_view input, const Result<std::string>& whole) {
-  const text::Encoding encoding = text::DetectEncoding(input);
+  const std::string encoding = text::DeclaredEncoding(input);
   test::SteppedSource source(std::string(input), 3);
-  text::TextReader reader(text::ReadHead(source, 3).value(), encoding, &source);
+  text::TextReader reader(text::ReadHead(source, 4).value(), encoding, &source);
   std::string joined;
   while (const auto line = reader.ReadLine()) joined.append(line->text).append(line->ending);
-  DECREE_CHECK(reader.status().has_value() == whole.has_value());
+  DECREE_CHECK((reader.status() && joined.find('\0') == std::string::npos) == whole.has_value());
   if (!whole) return;
   if (joined.find('\n') == std::string::npos) std::ranges::replace(joined, '\r', '\n');
   DECREE_CHECK(joined == *whole);
-  DECREE_CHECK(encoding == text::Encoding::kUtf8 || IsUtf8(joined));
+  DECREE_CHECK(encoding == text::kUtf8 || IsUtf8(joined));
 }
 
 void Run(std::string_view input) {
@@ -45,8 +45,7 @@ std::vector<std::string> Seeds() {
   const std::string line = ToLine(TokenEntry{"app", {Role::kWrite, "a b"}, {}});
   const std::u16string wide = u"\uFEFF# \U0001F511\r\n" + std::u16string(line.begin(), line.end());
   return {"\uFEFF# tokens\n" + line + " # owner\n", line + "\r" + line,
-          test::Utf16Bytes(wide, text::Encoding::kUtf16Le),
-          test::Utf16Bytes(wide, text::Encoding::kUtf16Be)};
+          test::Utf16Bytes(wide, "UTF-16LE"), test::Utf16Bytes(wide, "UTF-16BE")};
 }
 
 const Registration text_target{{"text", Run, Seeds}};

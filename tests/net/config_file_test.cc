@@ -28,7 +28,7 @@ TEST_F(ConfigFileTest, ReadsAnyEncodingAndLineEnding) {
   for (const std::string& content :
        {std::string("\uFEFFdata = 'd'\r\nleases = true"),
         std::string("data = 'd'\rleases = true\r"),
-        test::Utf16Bytes(u"\uFEFFdata = 'd'\r\nleases = true\r\n", text::Encoding::kUtf16Le)}) {
+        test::Utf16Bytes(u"\uFEFFdata = 'd'\r\nleases = true\r\n", "UTF-16LE")}) {
     const ConfigOutcome outcome = LoadFile(content);
     ASSERT_TRUE(outcome.run) << outcome.text;
     EXPECT_TRUE(outcome.config.server.leases);

@@ -8,17 +8,17 @@
 #include <utility>
 
 #include "kv/text/byte_source.h"
-#include "kv/text/encoding.h"
 
 namespace decree::test {
 
-inline std::string Utf16Bytes(std::u16string_view units, text::Encoding encoding) {
+// `encoding` is "UTF-16LE" or "UTF-16BE".
+inline std::string Utf16Bytes(std::u16string_view units, std::string_view encoding) {
   std::string bytes;
   for (const char16_t unit : units) {
     const auto low = static_cast<char>(unit & 0xFF);
     const auto high = static_cast<char>(unit >> 8);
-    bytes.push_back(encoding == text::Encoding::kUtf16Le ? low : high);
-    bytes.push_back(encoding == text::Encoding::kUtf16Le ? high : low);
+    bytes.push_back(encoding == "UTF-16LE" ? low : high);
+    bytes.push_back(encoding == "UTF-16LE" ? high : low);
   }
   return bytes;
 }

@@ -18,8 +18,8 @@ struct BatchFile {
   std::vector<std::string> words;  // what each operation is called, such as "put"
 };
 
-// Takes UTF-8 or UTF-16. kInvalidArgument names the line with a syntax error, or the operation that
-// is wrong, counted from 0.
+// Takes text as DecodeText does. kInvalidArgument names the line with a syntax error, or the
+// operation that is wrong, counted from 0.
 Result<BatchFile> ParseBatchFile(const std::string& bytes);
 
 }  // namespace decree::cli

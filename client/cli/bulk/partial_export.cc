@@ -22,7 +22,8 @@ input::InputOptions OptionsOfExport(RecordFormat format) {
   options.format = format == RecordFormat::kJsonLines ? input::FileFormat::kJsonLines
                    : format == RecordFormat::kTsv     ? input::FileFormat::kTsv
                                                       : input::FileFormat::kCsv;
-  options.encoding = text::Encoding::kUtf8;
+  options.encoding = text::kUtf8;
+  options.repeats = input::Repeats::kLast;  // which needs no memory
   options.header = format == RecordFormat::kCsv;
   options.may_be_compressed = false;
   return options;

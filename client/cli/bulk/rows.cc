@@ -50,6 +50,17 @@ std::string CsvCell(std::string cell) {
   return quoted + '"';
 }
 
+// A spreadsheet may skip spaces and control characters before a formula, and removes quotes around
+// it. PostgreSQL and MySQL also read the escaped character as itself.
+std::string TsvCell(std::string_view bytes) {
+  std::string cell = EscapeTsv(bytes);
+  const auto first = std::ranges::find_if(cell, [](unsigned char c) { return c > ' '; });
+  const bool live = first != cell.end() && !IsSignedNumber(cell) &&
+                    std::string_view("=+-@\"").find(*first) != std::string_view::npos;
+  if (live) cell.insert(first, '\\');
+  return cell;
+}
+
 std::string ToCsvLine(const Record& record) {
   const bool text = IsCsvText(record.key) && IsCsvText(record.value);
   return CsvCell(text ? record.key : ToBase64(record.key)) + ',' +
@@ -101,7 +112,7 @@ bool LooksLikeFormula(std::string_view cell) {
 }
 
 std::string ToLine(RecordFormat format, const Record& record) {
-  if (format == RecordFormat::kTsv) return EscapeTsv(record.key) + "\t" + EscapeTsv(record.value);
+  if (format == RecordFormat::kTsv) return TsvCell(record.key) + "\t" + TsvCell(record.value);
   if (format == RecordFormat::kCsv) return ToCsvLine(record);
   if (IsPlainText(record.key) && IsPlainText(record.value)) {
     std::string line;

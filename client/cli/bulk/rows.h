@@ -28,7 +28,8 @@ enum class RecordFormat { kJsonLines, kTsv, kCsv };
 
 inline constexpr std::string_view kCsvHeader = "key,value,expires_at,enc\n";
 
-// Without the final line ending. TSV omits the expiry.
+// Without the final line ending. TSV omits the expiry, and has a backslash before what a
+// spreadsheet might take for the start of a formula.
 std::string ToLine(RecordFormat format, const Record& record);
 
 }  // namespace decree::cli

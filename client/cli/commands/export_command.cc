@@ -17,15 +17,14 @@
 #include "client/cli/bulk/resumable_job.h"
 #include "client/cli/bulk/rows.h"
 #include "client/cli/bulk/surviving_parts.h"
+#include "client/cli/bulk/tsv_export.h"
 #include "client/cli/context.h"
 #include "client/cli/descriptor.h"
-#include "client/cli/input/export_shape.h"
 #include "client/cli/input/record_fields.h"
 #include "client/cli/interrupt.h"
 #include "client/cli/progress.h"
 #include "kv/api/shard_map.h"
 #include "kv/base/frame.h"
-#include "kv/text/encoding.h"
 
 namespace decree::cli {
 namespace {
@@ -37,6 +36,7 @@ struct ExportArgs {
   std::string name;    // gives the format and the compression; `file` may be behind a link
   std::string format;  // empty: as `name` says
   std::string prefix;
+  bool drop_ttl = false;
   bool resume = false;
   bool stale = false;
   bool snapshot = false;
@@ -56,6 +56,7 @@ void ReportExportFormat(std::ostream& err, const ExportArgs& args, bool compress
                            : format == RecordFormat::kTsv     ? "TSV"
                                                               : "CSV";
   err << "format: " << name << (compressed ? ", compressed with gzip\n" : "\n");
+  if (format == RecordFormat::kTsv) err << TsvImportAdvice(args.file);
   if (format == RecordFormat::kJsonLines && input::HasExtension(args.name, ".json")) {
     err << "warning: " << Printable(args.file)
         << " holds one JSON object per line, not one JSON document; `jq -s .` makes an array\n";
@@ -86,6 +87,7 @@ class ExportRun {
       : context_(context),
         db_(snapshot != nullptr ? snapshot->reader() : context.db()),
         format_(FormatOf(args)),
+        drop_ttl_(args.drop_ttl),
         last_(std::move(last)),
         out_(out),
         to_terminal_(to_terminal),
@@ -109,9 +111,6 @@ class ExportRun {
     shards_ = *shards;
     parts_.emplace(db_, shards_);
     if (const Status surveyed = may_be_stale_ ? Survey() : Status(); !surveyed) return surveyed;
-    if (format_ == RecordFormat::kTsv) {
-      context_.err << "note: TSV does not carry TTLs; jsonl and csv do\n";
-    }
     if (format_ == RecordFormat::kCsv && last_.empty()) out_ << kCsvHeader;
     // A bar leaves its line open, so records on the same terminal would run into it.
     Progress progress(context_.err, context_.err_is_terminal && !to_terminal_, "export", *shards);
@@ -219,6 +218,11 @@ class ExportRun {
       if (!page && Downgrade(shard, page.error())) continue;
       if (!page) return page.error();
       options.after = std::move(page->last_key);
+      for (ScanRow& row : page->rows) {
+        if (drop_ttl_) row.expires_at_ms = 0;
+        if (row.expires_at_ms != 0 && format_ == RecordFormat::kTsv)
+          return TsvWouldDropTtl(row.key);
+      }
       if (!emit(Format(page->rows))) break;
       if (page->complete) return {};
       if (options.after.empty()) {
@@ -235,7 +239,8 @@ class ExportRun {
       const Record record{std::move(row.key), std::move(row.value),
                           static_cast<std::int64_t>(row.expires_at_ms)};
       const std::string line = ToLine(format_, record);
-      if (lines.records++ == 0) lines.preamble = PreambleOf(record, line);
+      if (lines.records++ == 0 && format_ == RecordFormat::kTsv)
+        lines.preamble = TsvPreamble(record);
       if (!to_terminal_) {
         lines.text += line;
       } else {
@@ -245,15 +250,6 @@ class ExportRun {
       lines.text += '\n';
     }
     return lines;
-  }
-
-  std::string PreambleOf(const Record& first, const std::string& line) const {
-    if (format_ != RecordFormat::kTsv) return {};
-    // Import removes a byte-order mark from the start of a file, which must not be the key's.
-    const std::string_view mark = text::ByteOrderMark(text::Encoding::kUtf8);
-    const std::string preamble(first.key.starts_with(mark) ? mark : "");
-    // Below an empty line, import does not take the record for a header.
-    return input::RespellsKeyAndValue(line) ? preamble + '\n' : preamble;
   }
 
   Status Write(const Lines& lines) {
@@ -272,6 +268,7 @@ class ExportRun {
   Context& context_;
   Client& db_;
   const RecordFormat format_;
+  const bool drop_ttl_;
   const std::string last_;
   std::ostream& out_;
   const bool to_terminal_;
@@ -403,7 +400,8 @@ int ExportToFile(Context& context, const ExportArgs& args, ResumableJob& job) {
     context.out << json::serialize(answer) << '\n';
   }
   std::error_code failed;
-  const bool resumable = !done && fs::file_size(partial, failed) > 0 && !failed && !args.stale;
+  const bool resumable = !done && done.error() != Errc::kImpossible &&
+                         fs::file_size(partial, failed) > 0 && !failed && !args.stale;
   if (snapshot != nullptr && !resumable) snapshot->Release();
   if (!resumable && !args.stale) RemoveJobState(state_path);
   if (done) return kExitOk;
@@ -448,6 +446,7 @@ int Export(Context& context, CLI::App& command, ExportArgs& args) {
   if (*snapshot) (*snapshot)->Release();
   out.flush();
   if (done && !out) return context.FailWith(kExitError, "cannot write to " + args.file);
+  if (done && FormatOf(args) == RecordFormat::kTsv) context.err << TsvImportAdvice("-");
   return done ? int{kExitOk} : Failed(context, done, {});
 }
 
@@ -458,7 +457,7 @@ void AddExportCommand(CLI::App& app, Context& context) {
   auto* dump = app.add_subcommand("export",
                                   "Export keys and values as JSON Lines, CSV or TSV.\n"
                                   "JSON Lines and CSV carry expires_at, which import honours. TSV "
-                                  "drops TTLs, and every format drops versions.\n"
+                                  "cannot, and every format drops versions.\n"
                                   "A FILE that ends in .gz is compressed with gzip. An existing "
                                   "FILE is replaced, but only once the export has succeeded.");
   dump->add_option("FILE", args->file, "Output file. Use - for standard output.")->required();
@@ -468,6 +467,8 @@ void AddExportCommand(CLI::App& app, Context& context) {
       ->check(CLI::IsMember({"jsonl", "tsv", "csv"}));
   dump->add_option("--prefix", args->prefix, "Include only keys with this prefix.")
       ->type_name("PREFIX");
+  dump->add_flag("--drop-ttl", args->drop_ttl,
+                 "Export keys without their TTLs. TSV needs this if a key has one.");
   auto* resume = dump->add_flag("--resume", args->resume,
                                 "Continue an interrupted export to FILE, with its saved options.");
   // A resumed run would not know which shards the earlier one found stale.

@@ -347,8 +347,11 @@ int Import(Context& context, CLI::App& command, ImportArgs& args) {
   if (has_state && args.resume) {
     if (const auto refused = ResumeImport(context, args, job, saved)) return *refused;
   }
+  if (args.if_absent && args.input.repeats == input::Repeats::kLast) {
+    return context.FailWith(kExitUsage, "--if-absent cannot keep the last record of a key",
+                            "pass --repeats first");
+  }
   if (has_state && !HasWritten(saved)) ResetState(args.file, job.options());
-  args.input.first_wins = args.if_absent;
   NotePrinter notes(context.err);
   std::error_code none;
   if (args.dry_run || (args.file != "-" && std::filesystem::is_regular_file(args.file, none))) {
@@ -375,19 +378,19 @@ int Import(Context& context, CLI::App& command, ImportArgs& args) {
 
 constexpr char kImportHelp[] =
     "Import keys and values from JSON, CSV, TSV, etcd or Consul.\n"
-    "The format, the encoding and gzip compression are detected and reported on standard error. "
-    "A file that is ambiguous or does not hold records is refused before anything is written. "
+    "The format and gzip compression are detected and reported on standard error. Text is UTF-8, "
+    "unless --encoding or a byte-order mark says otherwise. If a guess could change or drop data, "
+    "the file is refused before anything is written, and the error names the option to pass. "
     "Existing keys are overwritten, unless --if-absent is given.\n"
     "JSON: objects such as {\"key\":\"...\",\"value\":\"...\"}, one per line or in an array, or "
     "one object of keys and values. Bytes go into key_b64 and value_b64. To store whole "
     "documents, pass --key-column and `--value-column .`.\n"
-    "CSV and TSV: a key and a value per row, or a header with the same names. In TSV the escapes "
-    "\\t, \\n, \\r and \\\\ and those of PostgreSQL's COPY are decoded; --format tsv-raw keeps "
-    "backslashes. A TSV export may start with the row key, value, so exactly that row needs "
-    "--header.\n"
-    "Expiry: ttl is a duration, and expires_at is a time or milliseconds since 1970. Without "
-    "--value-column, fields of other stores are read too, such as expiration, expiration_ttl, "
-    "expire_at, pttl and base64.\n"
+    "CSV and TSV: a key and a value per row, or a header with the same names. TSV with a backslash "
+    "needs --format: tsv decodes the escapes of an export and of PostgreSQL's COPY, and tsv-raw "
+    "keeps backslashes.\n"
+    "Expiry: ttl is a duration, and expires_at is a time or milliseconds since 1970. "
+    "--expiry-column names another field with a time. Without --value-column, fields of other "
+    "stores are read too, such as expiration_ttl, pttl and base64.\n"
     "etcd: the output of `etcdctl get -w json`. Consul: that of `consul kv export`.\n"
     "Of a pipe, the first 1 MiB is checked before the first write. One that is still open after 5 "
     "seconds is imported as it arrives if it is JSON Lines, TSV without a header or CSV with a "

@@ -6,8 +6,11 @@
 #include <optional>
 #include <utility>
 
+#include "client/cli/input/json_path.h"
+#include "client/cli/input/record_source.h"
 #include "client/cli/output.h"
 #include "kv/base/check.h"
+#include "kv/base/shell_word.h"
 
 namespace decree::cli::input {
 namespace {
@@ -21,14 +24,7 @@ constexpr auto kForeignFields = std::to_array<std::pair<std::string_view, FieldR
     {"ttlsec", FieldRole::kTtlSeconds},
     {"pttl", FieldRole::kTtlMilliseconds},
     {"ttlms", FieldRole::kTtlMilliseconds},
-    {"expiration", FieldRole::kExpiryTime},
-    {"expirationtime", FieldRole::kExpiryTime},
-    {"expireat", FieldRole::kExpiryTime},
-    {"expires", FieldRole::kExpiryTime},
     {"expiresat", FieldRole::kExpiryTime},
-    {"expiretime", FieldRole::kExpiryTime},
-    {"expiry", FieldRole::kExpiryTime},
-    {"pexpireat", FieldRole::kExpiryTime},
 });
 
 // Since 2001, seconds and milliseconds since 1970 differ in size. A smaller number is neither.
@@ -39,39 +35,71 @@ std::optional<std::int64_t> ParseForeignTime(std::string_view content) {
   return std::llround(*number < 1e11 ? *number * 1000 : *number);
 }
 
-// Returns how the field was understood, or null.
-const char* SetForeignExpiry(FieldRole role, std::string_view content, RecordFields& fields) {
+Status SetForeignExpiry(FieldRole role, const std::string& name, std::string_view content,
+                        RecordFields& fields, InputNotes& notes) {
+  const auto unreadable = [&](const char* expected) {
+    return Invalid("\"" + Excerpt(name) + "\" must be " + expected + ", found " + Excerpt(content));
+  };
   if (role == FieldRole::kExpiryTime) {
     const auto ms = ParseForeignTime(content);
-    if (!ms) return nullptr;
+    if (!ms) {
+      return unreadable(
+          "seconds or milliseconds since 1970, or a time such as 2030-01-31T12:00:00Z");
+    }
     fields.foreign_expires_at_ms = *ms;
-    return "the time at which a key expires";
+    return {};
   }
   const bool seconds = role == FieldRole::kTtlSeconds;
+  const char* meaning = seconds ? "a TTL in seconds" : "a TTL in milliseconds";
   const auto ttl = ParseTtlNumber(content, std::chrono::milliseconds(seconds ? 1000 : 1));
-  if (!ttl) return nullptr;
+  if (!ttl) return unreadable(meaning);
   fields.foreign_ttl = *ttl;
-  return seconds ? "a TTL in seconds" : "a TTL in milliseconds";
+  if (notes.First(Topic::kForeignTtl))
+    notes.Note("\"" + Excerpt(name) + "\" is read as " + meaning);
+  return {};
+}
+
+// "expires" may be the end of a session, or the date of a contract or a card.
+Status IgnorePossibleExpiry(const std::string& name, const InputOptions& options,
+                            InputNotes& notes) {
+  if (options.value_column.empty() && options.expiry_column.empty()) {
+    return Invalid("\"" + Excerpt(name) + "\" may say when a key expires; if it holds that time, " +
+                   "pass --expiry-column " + ShellWord(name) +
+                   ". To ignore it, select the values with --value-column");
+  }
+  if (notes.First(Topic::kIgnoredExpiry)) {
+    notes.Note("\"" + Excerpt(name) + "\" is not read as an expiry");
+  }
+  return {};
+}
+
+bool SuggestsExpiry(std::string_view name) {
+  return name.find("expir") != std::string_view::npos || name.starts_with("ttl") ||
+         name.ends_with("ttl") || name == "timetolive";
 }
 
 }  // namespace
 
 FieldRole RoleOf(std::string_view name, const InputOptions& options) {
   std::string normal = NormalizeName(name);
-  if (normal == "enc") return FieldRole::kEnc;
-  if (normal == "ttl") return FieldRole::kTtl;
-  if (normal == "expires_at") return FieldRole::kExpiresAt;
-  // In a table of the user's own, "expires" may be the date of a contract or a card.
-  if (!options.value_column.empty()) return FieldRole::kNone;
+  if (!normal.empty() && normal == NormalizeName(options.expiry_column)) {
+    return FieldRole::kExpiryTime;
+  }
+  // In a whole record, every field is data.
+  if (options.value_column != kWholeRecord) {
+    if (normal == "enc") return FieldRole::kEnc;
+    if (normal == "ttl") return FieldRole::kTtl;
+    if (normal == "expires_at") return FieldRole::kExpiresAt;
+  }
   std::erase(normal, '_');
   for (const auto& [known, role] : kForeignFields) {
-    if (normal == known) return role;
+    if (normal == known && options.value_column.empty()) return role;
   }
-  return FieldRole::kNone;
+  return SuggestsExpiry(normal) ? FieldRole::kPossibleExpiry : FieldRole::kNone;
 }
 
-void SetField(FieldRole role, const std::string& name, std::string_view content,
-              RecordFields& fields, InputNotes& notes) {
+Status SetField(FieldRole role, const std::string& name, std::string_view content,
+                const InputOptions& options, RecordFields& fields, InputNotes& notes) {
   DECREE_CHECK(role != FieldRole::kNone);
   content = Trim(content);
   if (role == FieldRole::kEnc) {
@@ -82,29 +110,17 @@ void SetField(FieldRole role, const std::string& name, std::string_view content,
     fields.expires_at = content;
   } else if (role == FieldRole::kBase64Flag) {
     const std::string flag = NormalizeName(content);
-    if (flag != "true" && flag != "t" && flag != "1" && flag != "yes") return;
+    if (flag != "true" && flag != "t" && flag != "1" && flag != "yes") return {};
     fields.value_is_base64 = true;
     if (notes.First(Topic::kBase64Flag)) {
       notes.Note("values are decoded where \"" + Excerpt(name) + "\" is true");
     }
   } else if (!MeansNoExpiry(content)) {
-    const char* meaning = SetForeignExpiry(role, content, fields);
-    const Topic topic = role == FieldRole::kExpiryTime ? Topic::kForeignTime : Topic::kForeignTtl;
-    if (meaning != nullptr && notes.First(topic)) {
-      notes.Note("\"" + Excerpt(name) + "\" is read as " + meaning);
-    } else if (meaning == nullptr && notes.First(Topic::kUnreadExpiry)) {
-      notes.Warn("cannot read " + Excerpt(content) + " in \"" + Excerpt(name) +
-                 "\" as an expiry, so such keys will never expire");
-    }
+    return role == FieldRole::kPossibleExpiry
+               ? IgnorePossibleExpiry(name, options, notes)
+               : SetForeignExpiry(role, name, content, fields, notes);
   }
-}
-
-void WarnIfExpiry(const std::string& name, InputNotes& notes) {
-  const std::string normal = NormalizeName(name);
-  const bool expiry = normal.find("expir") != std::string::npos || normal.starts_with("ttl") ||
-                      normal.ends_with("ttl") || normal == "time_to_live" || normal == "timetolive";
-  if (!expiry || !notes.First(Topic::kIgnoredExpiry)) return;
-  notes.Warn("\"" + Excerpt(name) + "\" is not read as an expiry, so the keys will never expire");
+  return {};
 }
 
 }  // namespace decree::cli::input

@@ -20,16 +20,14 @@ enum class FieldRole {
   kBase64Flag,
   kTtlSeconds,
   kTtlMilliseconds,
-  kExpiryTime,
+  kExpiryTime,      // also the one that --expiry-column names
+  kPossibleExpiry,  // by its name
 };
 
 FieldRole RoleOf(std::string_view name, const InputOptions& options);
 
-// `role` must not be kNone.
-void SetField(FieldRole role, const std::string& name, std::string_view content,
-              RecordFields& fields, InputNotes& notes);
-
-// Warns that keys will not expire, if the name of a field that is not read suggests an expiry.
-void WarnIfExpiry(const std::string& name, InputNotes& notes);
+// `role` must not be kNone. An error refuses the file, because every record may have this field.
+Status SetField(FieldRole role, const std::string& name, std::string_view content,
+                const InputOptions& options, RecordFields& fields, InputNotes& notes);
 
 }  // namespace decree::cli::input

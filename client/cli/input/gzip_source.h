@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "kv/text/byte_source.h"
 #include "kv/text/text_reader.h"
@@ -38,6 +39,8 @@ class GzipSource final : public text::ByteSource {
   bool within_member_ = true;
   Status status_;
 };
+
+inline bool IsGzip(std::string_view head) { return head.starts_with("\x1F\x8B"); }
 
 // Whether the head decompresses to something without a fault, as far as it goes.
 bool Inflates(const text::Head& head);

@@ -4,6 +4,9 @@
 #include <utility>
 #include <vector>
 
+#include "client/cli/input/record_fields.h"
+#include "client/cli/output.h"
+
 namespace decree::cli::input {
 namespace {
 
@@ -19,6 +22,24 @@ void AddChoice(CLI::App& command, const char* flag, const char* help, T& target,
     }
   };
   command.add_option_function<std::string>(flag, choose, help)->check(CLI::IsMember(names));
+}
+
+void AddEncodingFlag(CLI::App& command, std::string& encoding) {
+  const auto set = [&encoding](const std::string& name) {
+    const bool utf8 = EqualIgnoringCase(name, "utf-8") || EqualIgnoringCase(name, "utf8");
+    encoding = utf8 ? text::kUtf8 : name;
+  };
+  const auto check = [](const std::string& name) {
+    if (text::IsKnownEncoding(name)) return std::string();
+    return "unknown encoding '" + Excerpt(name) + "'; `iconv -l` lists the names";
+  };
+  command
+      .add_option_function<std::string>(
+          "--encoding", set,
+          "Encoding of a file without a byte-order mark, such as cp1252. The default is UTF-8 "
+          "text, and utf-8 keeps any bytes.")
+      ->type_name("NAME")
+      ->check(check);
 }
 
 }  // namespace
@@ -44,7 +65,7 @@ void AddInputFlags(CLI::App& command, InputOptions& options) {
   command
       .add_option("--key-column", options.key_column,
                   "Column with the keys, by name or by number from 1. In JSON, a field name "
-                  "or a path such as Item.id.S.")
+                  "or a path such as Item.id.S or users[].id.")
       ->type_name("COLUMN");
   command
       .add_option("--value-column", options.value_column,
@@ -54,12 +75,13 @@ void AddInputFlags(CLI::App& command, InputOptions& options) {
   AddChoice<std::optional<char>>(
       command, "--separator", "CSV separator. Detected by default.", options.separator,
       {{"comma", ','}, {"semicolon", ';'}, {"tab", '\t'}, {"pipe", '|'}});
-  AddChoice<std::optional<text::Encoding>>(
-      command, "--encoding", "Text encoding. Detected by default; utf-8 keeps any bytes.",
-      options.encoding,
-      {{"utf-8", text::Encoding::kUtf8},
-       {"utf-16le", text::Encoding::kUtf16Le},
-       {"utf-16be", text::Encoding::kUtf16Be}});
+  AddEncodingFlag(command, options.encoding);
+  AddChoice<Repeats>(command, "--repeats", "Which record to keep if a key has several.",
+                     options.repeats, {{"first", Repeats::kFirst}, {"last", Repeats::kLast}});
+  command
+      .add_option("--expiry-column", options.expiry_column,
+                  "Name of the column or field with the time at which a key expires.")
+      ->type_name("NAME");
   AddChoice<std::optional<std::chrono::milliseconds>>(
       command, "--ttl-unit", "Unit of a ttl that is a bare number.", options.ttl_unit,
       {{"s", std::chrono::seconds(1)}, {"ms", std::chrono::milliseconds(1)}});

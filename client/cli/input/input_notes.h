@@ -11,24 +11,14 @@ namespace decree::cli::input {
 
 enum class Topic {
   kBase64Flag,
-  kByteOrderMark,
-  kComment,
-  kDatabaseEscapes,
-  kEscapes,
-  kForeignTime,
   kForeignTtl,
   kFormula,
   kIgnoredExpiry,
   kJsonText,
   kLostMetadata,
-  kNotUtf8,
-  kQuotes,
   kRedisDatabases,
   kRedisTtl,
-  kRepeatedHeader,
   kSpaces,
-  kTruncatedDump,
-  kUnreadExpiry,
 };
 
 class InputNotes {

@@ -78,8 +78,8 @@ FileFormat OriginOf(const JsonItem& item) {
   return numeric ? FileFormat::kConsul : FileFormat::kJson;
 }
 
-JsonRecords::JsonRecords(FileFormat format, InputOptions options, InputNotes& notes)
-    : format_(format), options_(std::move(options)), notes_(notes) {}
+JsonRecords::JsonRecords(FileFormat format, InputOptions options, ReadState& state)
+    : format_(format), options_(std::move(options)), state_(state), notes_(state.notes) {}
 
 Status JsonRecords::CheckIsRecord(const JsonItem& item) {
   if (const JsonField* field = stores_documents() ? nullptr : BatchField(item)) {
@@ -101,10 +101,11 @@ Status JsonRecords::CheckIsRecord(const JsonItem& item) {
     const JsonField* value = FindField(item, "value");
     if (value != nullptr && FromBase64(value->text)) origin = FileFormat::kConsul;
   }
-  if (origin != FileFormat::kJson && format_ != FileFormat::kEtcd &&
-      format_ != FileFormat::kConsul) {
-    notes_.Warn(item.line, std::string("base64 is stored as text; to decode it, pass --format ") +
-                               (origin == FileFormat::kEtcd ? "etcd" : "consul"));
+  if (origin != FileFormat::kJson && format_ == FileFormat::kJson &&
+      options_.format == FileFormat::kAuto) {
+    return InvalidAt(item.line, std::string("the values may be base64; pass --format ") +
+                                    (origin == FileFormat::kEtcd ? "etcd" : "consul") +
+                                    " to decode them, or --format json to keep them");
   }
   return {};
 }
@@ -136,11 +137,10 @@ Result<Record> JsonRecords::Convert(const JsonItem& item) {
   fields.ttl_unit = options_.ttl_unit;
   for (const JsonField& field : item.fields) {
     if (&field == selected_key.top() || &field == selected_value.top() || !IsSet(&field)) continue;
-    if (stores_documents()) {
-      WarnIfExpiry(field.name, notes_);
-    } else {
-      ReadOtherField(field, item, fields);
-    }
+    const Status read = ReadOtherField(field, item, fields);
+    if (read) continue;
+    state_.status = InvalidAt(item.line, read.error().detail());
+    return read.error();
   }
   return MakeRecord(std::move(fields));
 }
@@ -175,18 +175,18 @@ JsonSelection JsonRecords::SelectValue(const JsonItem& item) const {
   return JsonSelection(value);
 }
 
-void JsonRecords::ReadOtherField(const JsonField& field, const JsonItem& item,
-                                 RecordFields& fields) {
+Status JsonRecords::ReadOtherField(const JsonField& field, const JsonItem& item,
+                                   RecordFields& fields) {
   const FieldRole role = RoleOf(field.name, options_);
   if (role != FieldRole::kNone) {
-    SetField(role, field.name, field.text, fields, notes_);
     const bool seconds = role == FieldRole::kTtl && !fields.ttl_unit && IsRedisRecord(item);
     if (seconds) fields.ttl_unit = std::chrono::seconds(1);
     if (seconds && notes_.First(Topic::kRedisTtl)) {
       notes_.Note("\"ttl\" is read as seconds, as in a Redis dump; --ttl-unit changes that");
     }
-    return;
+    return SetField(role, field.name, field.text, options_, fields, notes_);
   }
+  if (stores_documents()) return {};
   constexpr std::array<std::string_view, 4> kRedisFields = {"db", "type", "size", "encoding"};
   const bool encoded = EqualIgnoringCase(field.name, "encoding") &&
                        EqualIgnoringCase(field.text, "base64") && options_.value_column.empty();
@@ -194,13 +194,14 @@ void JsonRecords::ReadOtherField(const JsonField& field, const JsonItem& item,
     fields.value_is_base64 = true;
     if (notes_.First(Topic::kBase64Flag)) notes_.Note("values are decoded as \"encoding\" says");
   } else if (std::ranges::count(kRedisFields, field.name) == 0 || !IsRedisRecord(item)) {
-    NoteUnused(field, item.line);
+    return IgnoreField(field, item.line);
   } else if (field.name == "db") {
     if (!redis_database_) redis_database_ = field.text;
     if (*redis_database_ != field.text && notes_.First(Topic::kRedisDatabases)) {
-      notes_.Warn(item.line, "several Redis databases are merged, so a key may replace another");
+      notes_.Warn(item.line, "several Redis databases are merged");
     }
   }
+  return {};
 }
 
 void JsonRecords::NoteValue(const JsonField& value, std::uint64_t line) {
@@ -210,18 +211,24 @@ void JsonRecords::NoteValue(const JsonField& value, std::uint64_t line) {
   }
 }
 
-void JsonRecords::NoteUnused(const JsonField& field, std::uint64_t line) {
+Status JsonRecords::IgnoreField(const JsonField& field, std::uint64_t line) {
   const bool lease = format_ == FileFormat::kEtcd && field.name == "lease";
   const bool flags = format_ == FileFormat::kConsul && EqualIgnoringCase(field.name, "flags");
   const bool revision = format_ == FileFormat::kEtcd &&
                         (field.name.ends_with("_revision") || field.name == "version");
   if (!lease && !flags) {
     if (!revision) notes_.Ignore("field", field.name);
-    if (!MeansNoExpiry(field.text)) WarnIfExpiry(field.name, notes_);
-  } else if (field.text != "0" && notes_.First(Topic::kLostMetadata)) {
-    notes_.Warn(line, lease ? "a key with a lease never expires, because the dump lacks its TTL"
-                            : "flags other than 0 are not imported");
+    return {};
   }
+  if (ParseNumber(field.text) == 0.0) return {};
+  const std::string loss =
+      lease ? "a key with a lease would never expire, because the dump lacks its TTL"
+            : "flags other than 0 cannot be imported";
+  if (options_.format != format_) {
+    return Invalid(loss + "; pass --format " + (lease ? "etcd" : "consul") + " to accept that");
+  }
+  if (notes_.First(Topic::kLostMetadata)) notes_.Warn(line, loss);
+  return {};
 }
 
 }  // namespace decree::cli::input

@@ -18,10 +18,11 @@ FileFormat OriginOf(const JsonItem& item);
 class JsonRecords {
  public:
   // With kEtcd, keys and values are base64; with kConsul, values are.
-  JsonRecords(FileFormat format, InputOptions options, InputNotes& notes);
+  JsonRecords(FileFormat format, InputOptions options, ReadState& state);
 
   // An error if the item shows that the whole file is something else than records.
   Status CheckIsRecord(const JsonItem& item);
+  // Sets the state's status if a field of the item refuses the file.
   Result<Record> Convert(const JsonItem& item);
   Result<Record> ConvertMember(const JsonItem& item);  // of JsonLayout::kMap
 
@@ -30,12 +31,13 @@ class JsonRecords {
   bool stores_documents() const { return options_.value_column == kWholeRecord; }
   JsonSelection SelectKey(const JsonItem& item) const;
   JsonSelection SelectValue(const JsonItem& item) const;
-  void ReadOtherField(const JsonField& field, const JsonItem& item, RecordFields& fields);
+  Status ReadOtherField(const JsonField& field, const JsonItem& item, RecordFields& fields);
   void NoteValue(const JsonField& value, std::uint64_t line);
-  void NoteUnused(const JsonField& field, std::uint64_t line);
+  Status IgnoreField(const JsonField& field, std::uint64_t line);
 
   const FileFormat format_;
   const InputOptions options_;
+  ReadState& state_;
   InputNotes& notes_;
   bool checked_first_ = false;
   std::optional<std::string> redis_database_;  // of the first record

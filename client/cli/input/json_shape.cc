@@ -4,6 +4,7 @@
 
 #include "client/cli/input/json_records.h"
 #include "client/cli/input/record_fields.h"
+#include "client/cli/output.h"
 
 namespace decree::cli::input {
 namespace {
@@ -119,6 +120,11 @@ Status DetectContainer(const JsonItem& top, std::string_view content, const Inpu
 
 }  // namespace
 
+Error NoSuchArray(const std::string& member) {
+  return Invalid("--key-column: the file is not an object with an array \"" + Excerpt(member) +
+                 "\"");
+}
+
 bool IsJson(const Sample& sample, const InputOptions& options) {
   if (options.format != FileFormat::kAuto) {
     return options.format != FileFormat::kCsv && options.format != FileFormat::kTsv &&
@@ -158,13 +164,23 @@ bool EndsInFirstMember(std::string_view text) {
   return FirstItem(splitter, text.substr(start)).fields.empty() && splitter.items().empty();
 }
 
-Result<JsonShape> DetectJsonShape(const Sample& sample, const InputOptions& options) {
+Result<JsonShape> DetectJsonShape(const Sample& sample, const InputOptions& options,
+                                  const std::string& member) {
   JsonShape shape;
   if (options.format == FileFormat::kEtcd || options.format == FileFormat::kConsul) {
     shape.format = options.format;
   }
   const std::string_view content = JsonStart(sample, options.skip);
-  if (Trim(content).starts_with('{')) {
+  if (!member.empty()) {
+    if (!Trim(content).starts_with('{')) return NoSuchArray(member);
+    shape.layout = JsonLayout::kMember;
+    shape.member = member;
+    shape.member_is_stated = true;
+    JsonSplitter splitter(JsonLayout::kValues);
+    if (options.format == FileFormat::kAuto && IsEtcdResponse(FirstItem(splitter, content))) {
+      shape.format = FileFormat::kEtcd;
+    }
+  } else if (Trim(content).starts_with('{')) {
     JsonSplitter splitter(JsonLayout::kValues);
     const JsonItem top = FirstItem(splitter, content);
     if (!HasRecordField(top, options) && !HasTopLevelRecord(content, options)) {

@@ -8,10 +8,14 @@
 #include "client/cli/input/json_shape.h"
 #include "client/cli/input/record_fields.h"
 #include "client/cli/output.h"
+#include "kv/base/shell_word.h"
 #include "kv/base/utf8.h"
 
 namespace decree::cli::input {
 namespace {
+
+// In --key-column, it follows the name of the array of records: users[].id.
+constexpr std::string_view kEachElement = "[].";
 
 // Whether a member beside the array of records describes the listing rather than holds data.
 bool IsEnvelopeMember(std::string_view name) {
@@ -21,28 +25,45 @@ bool IsEnvelopeMember(std::string_view name) {
   return std::ranges::count(kNames, NormalizeName(name)) > 0;
 }
 
+Error NotJsonTextAt(std::uint64_t line) {
+  return InvalidAt(line,
+                   "invalid JSON: this is not UTF-8 text; pass --encoding with the file's "
+                   "encoding, such as cp1252 or utf-16le");
+}
+
+// A piece of a long line may start and end within a character.
+bool MayBeText(std::string_view piece) {
+  const auto is_ascii = [](char c) { return static_cast<unsigned char>(c) < 0x80; };
+  while (!piece.empty() && !is_ascii(piece.front())) piece.remove_prefix(1);
+  while (!piece.empty() && !is_ascii(piece.back())) piece.remove_suffix(1);
+  return text::IsText(piece);
+}
+
 // A syntax error spoils only its line.
 class JsonLinesSource final : public RecordSource {
  public:
   JsonLinesSource(const JsonShape& shape, const InputOptions& options, text::TextReader& lines,
                   ReadState& state)
-      : skip_(options.skip),
-        lines_(lines),
-        state_(state),
-        records_(shape.format, options, state.notes) {}
+      : skip_(options.skip), lines_(lines), state_(state), records_(shape.format, options, state) {}
 
   std::optional<Result<Record>> Next() override {
     while (auto line = lines_.ReadLine()) {
       state_.digest = ExtendDigest(state_.digest, line->text);
       // Concatenated files have a byte-order mark at the start of each.
-      const std::string_view mark = text::ByteOrderMark(text::Encoding::kUtf8);
+      const std::string_view mark = text::kByteOrderMark;
       if (line->text.starts_with(mark)) line->text.remove_prefix(mark.size());
       if (line->number <= skip_ || Trim(line->text).empty()) continue;
       state_.position = line->number;
-      if (const Status parsed = Parse(*line); !parsed) return parsed.error();
+      if (const Status parsed = Parse(*line); !parsed) {
+        if (text::IsText(line->text)) return parsed.error();
+        state_.status = NotJsonTextAt(line->number);
+        return std::nullopt;
+      }
       state_.status = records_.CheckIsRecord(splitter_.items().front());
       if (!state_.status) return std::nullopt;
-      return records_.Convert(splitter_.items().front());
+      auto record = records_.Convert(splitter_.items().front());
+      if (!state_.status) return std::nullopt;
+      return record;
     }
     state_.status = lines_.status();
     return std::nullopt;
@@ -53,7 +74,7 @@ class JsonLinesSource final : public RecordSource {
     splitter_.Reset();
     Status parsed = splitter_.Write(line.text, line.number);
     if (parsed && splitter_.within_value()) parsed = splitter_.Write(" ", line.number);
-    if (!parsed) return IsUtf8(line.text) ? parsed : Invalid("invalid JSON: the text is not UTF-8");
+    if (!parsed) return parsed;
     if (splitter_.within_value()) return Invalid("invalid JSON: the line ends within a value");
     if (splitter_.values() > 1) return Invalid("invalid JSON Lines: more than one value on a line");
     return {};
@@ -74,11 +95,13 @@ class JsonDocumentSource final : public RecordSource {
       : map_(shape.layout == JsonLayout::kMap),
         guessed_consul_(shape.format == FileFormat::kConsul && options.format != shape.format),
         member_(shape.member),
+        member_is_stated_(shape.member_is_stated),
+        key_field_(options.key_column.empty() ? "key" : options.key_column),
         skip_(options.skip),
         lines_(lines),
         state_(state),
         splitter_(shape.layout, shape.member),
-        records_(shape.format, options, state.notes) {
+        records_(shape.format, options, state) {
     state_.unit = "record";
   }
 
@@ -97,11 +120,9 @@ class JsonDocumentSource final : public RecordSource {
     if (!map_) state_.status = records_.CheckIsRecord(item);
     if (!state_.status) return std::nullopt;
     auto record = map_ ? records_.ConvertMember(item) : records_.Convert(item);
-    if (record && guessed_consul_ && !IsUtf8(record->value) &&
-        state_.notes.First(Topic::kNotUtf8)) {
-      state_.notes.Warn(item.line,
-                        "a value decoded from base64 is not UTF-8; pass --format json if this is "
-                        "not a Consul export");
+    if (!state_.status) return std::nullopt;
+    if (record && guessed_consul_ && !IsUtf8(record->value)) {
+      record = Invalid("a value decoded from base64 is not UTF-8");
     }
     if (record) return record;
     const Error& error = record.error();
@@ -125,7 +146,9 @@ class JsonDocumentSource final : public RecordSource {
     if (line_ <= skip_) return true;
     Status parsed = splitter_.Write(piece->text, line_);
     if (parsed) parsed = splitter_.Write(piece->ending, line_);
-    if (!parsed) {
+    if (!parsed && !MayBeText(piece->text)) {
+      fault_ = NotJsonTextAt(line_);
+    } else if (!parsed) {
       fault_ = Error(parsed.error().code(),
                      "line " + std::to_string(line_) + ": " + parsed.error().detail());
     }
@@ -137,28 +160,34 @@ class JsonDocumentSource final : public RecordSource {
     if (state_.status && splitter_.within_value()) {
       state_.status = InvalidAt(line_, "the JSON is incomplete; the file may be truncated");
     }
-    if (splitter_.more_announced() && state_.notes.First(Topic::kTruncatedDump)) {
-      state_.notes.Warn(
-          "the dump has \"more\":true, so it lacks some keys; create it without --limit");
-    }
-    WarnAboutOtherMembers();
+    if (state_.status) state_.status = CheckOtherMembers();
   }
 
   // They may follow the records, so they are known only at the end.
-  void WarnAboutOtherMembers() {
+  Status CheckOtherMembers() const {
+    if (member_is_stated_) return splitter_.has_member() ? Status() : NoSuchArray(member_);
+    const std::string flag =
+        "--key-column " + ShellWord(member_ + std::string(kEachElement) + key_field_);
+    if (splitter_.more_announced()) {
+      return Invalid(
+          "the dump has \"more\":true, so it lacks some keys; create it without --limit, or pass " +
+          flag + " to import this part");
+    }
     std::string list;
     for (const std::string& name : splitter_.other_members()) {
       if (IsEnvelopeMember(name)) continue;
       list.append(list.empty() ? "\"" : ", \"").append(name).push_back('"');
     }
-    if (list.empty()) return;
-    state_.notes.Warn("ignored the members " + Excerpt(list) + "; only the records in \"" +
-                      Excerpt(member_) + "\" are read");
+    if (list.empty()) return {};
+    return Invalid("the members " + Excerpt(list) + " would be dropped; pass " + flag +
+                   " to import only the records in \"" + Excerpt(member_) + "\"");
   }
 
   const bool map_;
   const bool guessed_consul_;
   const std::string member_;
+  const bool member_is_stated_;
+  const std::string key_field_;
   const std::uint64_t skip_;
   text::TextReader& lines_;
   ReadState& state_;
@@ -174,7 +203,7 @@ std::string DescribeJson(const JsonShape& shape) {
   if (shape.lines) return "JSON Lines";
   if (shape.layout == JsonLayout::kMap) return "JSON object, one record per member";
   if (shape.layout == JsonLayout::kElements) return "JSON";
-  return "JSON, records in \"" + Excerpt(shape.member) + "\"; other members ignored";
+  return "JSON, records in \"" + Excerpt(shape.member) + "\"";
 }
 
 // etcd omits an empty value, so a dump made with --keys-only would empty every key. Keys and
@@ -196,9 +225,16 @@ Status CheckHasValues(const Sample& sample, const InputOptions& options, InputNo
 
 }  // namespace
 
-Result<std::unique_ptr<RecordSource>> OpenJson(const Sample& sample, const InputOptions& options,
+Result<std::unique_ptr<RecordSource>> OpenJson(const Sample& sample, const InputOptions& given,
                                                text::TextReader& lines, ReadState& state) {
-  const auto shape = DetectJsonShape(sample, options);
+  InputOptions options = given;
+  std::string member;
+  if (const std::size_t end = given.key_column.find(kEachElement); end != std::string::npos) {
+    member = given.key_column.substr(0, end);
+    options.key_column.erase(0, end + kEachElement.size());
+    if (options.key_column == "key") options.key_column.clear();  // which includes key_b64
+  }
+  const auto shape = DetectJsonShape(sample, options, member);
   if (!shape) return shape.error();
   if (shape->format == FileFormat::kEtcd) {
     const Status checked = CheckHasValues(sample, options, state.notes);

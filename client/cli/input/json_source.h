@@ -10,7 +10,7 @@
 namespace decree::cli::input {
 
 // `lines` and `state` must outlive the source.
-Result<std::unique_ptr<RecordSource>> OpenJson(const Sample& sample, const InputOptions& options,
+Result<std::unique_ptr<RecordSource>> OpenJson(const Sample& sample, const InputOptions& given,
                                                text::TextReader& lines, ReadState& state);
 
 }  // namespace decree::cli::input

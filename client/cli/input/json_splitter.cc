@@ -71,6 +71,7 @@ class ItemBuilder {
   std::deque<JsonItem> items;
   JsonItem item;
   std::uint64_t line = 0;
+  bool has_array = false;
   bool more = false;
   std::vector<std::string> other_members;
 
@@ -144,6 +145,7 @@ class ItemBuilder {
                              ((layout_ == JsonLayout::kElements && depth_ == 0) ||
                               (layout_ == JsonLayout::kMember && depth_ == 1 && name_ == member_));
     if (holds_items) {
+      has_array = true;
       item_depth_ = ++depth_;
       return true;
     }
@@ -255,6 +257,8 @@ void JsonSplitter::Reset() {
 std::deque<JsonItem>& JsonSplitter::items() { return parser_->handler().items; }
 
 const JsonItem& JsonSplitter::unfinished() const { return parser_->handler().item; }
+
+bool JsonSplitter::has_member() const { return parser_->handler().has_array; }
 
 bool JsonSplitter::more_announced() const { return parser_->handler().more; }
 

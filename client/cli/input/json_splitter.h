@@ -55,6 +55,7 @@ class JsonSplitter {
   const JsonItem& unfinished() const;  // the fields read so far
   bool within_value() const { return within_value_; }
   std::uint64_t values() const { return values_; }  // top-level values begun
+  bool has_member() const;                          // kMember: its array was seen
   bool more_announced() const;                      // kMember: etcd's "more":true was seen
   // kMember: the names of the first other members of the top-level objects.
   const std::vector<std::string>& other_members() const;

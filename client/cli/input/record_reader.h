@@ -43,11 +43,14 @@ class RecordReader {
 
  private:
   Status Open(text::ByteSource& bytes, const InputOptions& options);
+  bool Keeps(const Record& record);
   std::uint64_t text_offset() const { return lines_ ? lines_->offset() : 0; }
 
   const std::string key_prefix_;
   const std::uint64_t prefix_hash_ = std::hash<std::string>()(key_prefix_);
-  RepeatedKeys repeats_;
+  const Repeats repeats_;
+  RepeatedKeys keys_;
+  std::uint64_t skipped_repeats_ = 0;
   ReadState state_;
   std::optional<GzipSource> gzip_;
   std::optional<text::TextReader> lines_;

@@ -41,6 +41,13 @@ inline Error InvalidAt(std::uint64_t line, const std::string& message) {
   return Invalid("line " + std::to_string(line) + ": " + message);
 }
 
+inline Error NotTextAt(std::uint64_t line) {
+  return InvalidAt(line,
+                   "this is not UTF-8 text; pass --encoding with the file's encoding, such as "
+                   "cp1252 or utf-16le, or --encoding utf-8 to keep the bytes. Unpack an archive "
+                   "first, and save a workbook as CSV");
+}
+
 class RecordSource {
  public:
   virtual ~RecordSource() = default;

@@ -1,45 +1,47 @@
-// Counts the records of an input that repeat an earlier key, which often means that the wrong
-// column was chosen as the key.
+// Finds the records of an input that repeat an earlier key. Only one of them can stay, and the
+// cause is often that the wrong column was chosen as the key.
 #pragma once
 
+#include <boost/unordered/unordered_flat_set.hpp>
 #include <cstddef>
 #include <cstdint>
-#include <optional>
-#include <string>
-#include <unordered_set>
 
-#include "client/cli/output.h"
+#include "client/cli/bulk/rows.h"
+#include "kv/base/frame.h"
 
 namespace decree::cli::input {
 
 class RepeatedKeys {
  public:
-  explicit RepeatedKeys(bool first_wins) : first_wins_(first_wins) {}
+  enum class Match { kNone, kSameRecord, kOtherRecord };
 
-  void Add(const std::string& key, const char* unit, std::uint64_t position) {
-    const std::size_t hash = std::hash<std::string>()(key);
-    if (!seen_.contains(hash)) {
-      if (seen_.size() < kMaxKeys) seen_.insert(hash);
-    } else if (repeats_++ == 0) {
-      first_ = "'" + Excerpt(key) + "' in " + unit + " " + std::to_string(position);
-    }
-  }
-
-  std::optional<std::string> Warning() const {
-    if (repeats_ == 0) return std::nullopt;
-    return "records that repeat an earlier key: " + std::to_string(repeats_) +
-           (seen_.size() < kMaxKeys ? "" : " or more") + ", first " + first_ + "; the " +
-           (first_wins_ ? "first" : "last") + " record of a key wins";
+  // Compares the record with the first one of its key.
+  Match Add(const Record& record) {
+    const auto [high, low] = Hash128(record.key);
+    const auto expiry = static_cast<std::uint64_t>(record.expires_at_ms - record.ttl.count());
+    const Entry entry{high, static_cast<std::uint32_t>(low),
+                      static_cast<std::uint32_t>(Hash64(record.value) + expiry + (expiry >> 32))};
+    const auto [first, added] = seen_.insert(entry);
+    if (added) return Match::kNone;
+    return first->content == entry.content ? Match::kSameRecord : Match::kOtherRecord;
   }
 
  private:
-  // An input may have any size, so only repeats of its first keys are found.
-  static constexpr std::size_t kMaxKeys = 100'000;
+  // Hashes take 16 bytes whatever the size of a record. With 96 bits, no two keys collide.
+  struct Entry {
+    std::uint64_t key_high;
+    std::uint32_t key_low;
+    std::uint32_t content;
 
-  const bool first_wins_;
-  std::unordered_set<std::size_t> seen_;
-  std::uint64_t repeats_ = 0;
-  std::string first_;
+    bool operator==(const Entry& other) const {
+      return key_high == other.key_high && key_low == other.key_low;
+    }
+  };
+  struct EntryHash {
+    std::size_t operator()(const Entry& entry) const { return entry.key_high; }
+  };
+
+  boost::unordered_flat_set<Entry, EntryHash> seen_;
 };
 
 }  // namespace decree::cli::input

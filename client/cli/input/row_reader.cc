@@ -29,7 +29,7 @@ Result<bool> RowReader::Next(TableRow& row) {
   do {
     row_bytes_ = 0;
     if (!NextLine()) {
-      if (!lines_.status()) return lines_.status().error();
+      if (!status_) return status_.error();
       return false;
     }
     if (const Status split = SplitRow(row); !split) return split.error();
@@ -39,7 +39,9 @@ Result<bool> RowReader::Next(TableRow& row) {
 
 bool RowReader::NextLine() {
   const auto line = lines_.ReadLine();
-  if (!line) return false;
+  if (!line) status_ = lines_.status();
+  if (line && dialect_.only_text && !text::IsText(line->text)) status_ = NotTextAt(line->number);
+  if (!line || !status_) return false;
   line_ = *line;
   row_bytes_ += line_.text.size() + line_.ending.size();
   digest_ = ExtendDigest(digest_, line_.text);
@@ -82,7 +84,7 @@ Status RowReader::ReadQuoted(std::uint64_t first_line, std::string& cell) {
     if (quote == std::string_view::npos) {
       cell.append(line_.ending);
       if (NextLine()) continue;
-      if (!lines_.status()) return lines_.status();
+      if (!status_) return status_;
       return InvalidAt(first_line, "a quote is never closed; the file may be truncated");
     }
     rest.remove_prefix(quote + 1);

@@ -18,7 +18,8 @@ struct Dialect {
   char separator = '\t';
   bool csv = false;  // cells may be quoted
   bool cr_ends_line = true;
-  bool padded = false;  // a space follows each separator and is not part of the cell
+  bool only_text = false;  // a line that is not text is an error
+  bool padded = false;     // a space follows each separator and is not part of the cell
 };
 
 struct Cell {
@@ -52,6 +53,7 @@ class RowReader {
 
   text::TextReader& lines_;
   const Dialect dialect_;
+  Status status_;    // why there is no next line
   text::Line line_;  // its text is what has not been split yet
   std::size_t row_bytes_ = 0;
   std::uint64_t digest_ = 0;

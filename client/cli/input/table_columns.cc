@@ -105,14 +105,13 @@ Result<Columns> WithHeader(const TableRow& header, const std::vector<std::string
       columns.extra.emplace_back(i, role);
     } else {
       notes.Ignore("column", header.cells[i].text);
-      WarnIfExpiry(header.cells[i].text, notes);
     }
   }
   return columns;
 }
 
 Result<Columns> WithWholeRow(const TableRow& header, const std::vector<std::string>& names,
-                             std::size_t key, InputNotes& notes) {
+                             std::size_t key, Index expiry, InputNotes& notes) {
   std::set<std::string_view> seen;
   for (std::size_t i = 0; i < names.size(); ++i) {
     if (seen.insert(header.cells[i].text).second) continue;
@@ -120,11 +119,13 @@ Result<Columns> WithWholeRow(const TableRow& header, const std::vector<std::stri
                      "two columns are named \"" + Excerpt(header.cells[i].text) + "\"; rename one");
   }
   notes.Note("each row is stored as a JSON object with the string fields " + ListCells(header));
-  return Columns{.key = key,
-                 .value = key,
-                 .key_is_base64 = names[key] == "key_b64",
-                 .max_width = names.size(),
-                 .whole_row = true};
+  Columns columns{.key = key,
+                  .value = key,
+                  .key_is_base64 = names[key] == "key_b64",
+                  .max_width = names.size(),
+                  .whole_row = true};
+  if (expiry) columns.extra.emplace_back(*expiry, FieldRole::kExpiryTime);
+  return columns;
 }
 
 }  // namespace
@@ -134,9 +135,15 @@ Result<Columns> AssignColumns(const TableRow* header, const InputOptions& option
   const auto names = header == nullptr ? std::vector<std::string>() : ColumnNames(*header);
   const auto key = SelectedColumn("--key-column", options.key_column, names);
   if (!key) return key.error();
+  const std::string& expiry_name = options.expiry_column;
+  const Index expiry =
+      expiry_name.empty() ? Index() : FindColumn(names, {NormalizeName(expiry_name)});
+  if (!expiry_name.empty() && !expiry) {
+    return Invalid("--expiry-column " + Excerpt(expiry_name) + ": expected a name in the header");
+  }
   if (const Index column = *key; column && options.value_column == kWholeRecord) {
     if (header == nullptr || names.empty()) return Invalid("the file has no header");
-    return WithWholeRow(*header, names, *column, notes);
+    return WithWholeRow(*header, names, *column, expiry, notes);
   }
   const auto value = SelectedColumn("--value-column", options.value_column, names);
   if (!value) return value.error();

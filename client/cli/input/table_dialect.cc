@@ -72,25 +72,36 @@ Fit FitOf(const std::vector<TableRow>& rows, std::uint64_t skip) {
   return fit;
 }
 
-// Quotes in tab-separated text are data, unless it comes from a spreadsheet: it has a header, or
-// its rows line up only if quotes enclose tabs and line breaks.
+// Whether a spreadsheet would have quoted this cell. Some also quote commas and semicolons.
+bool NeedsQuotes(const Cell& cell) {
+  return cell.text.find_first_of("\"\t\r\n,;") != std::string::npos;
+}
+
+// Tab-separated text has the quoting of CSV if its rows line up only with it, or if it has a header
+// and a spreadsheet would quote the same cells: all text, or just those that need it.
 Dialect TabDialect(const Sample& sample, const InputOptions& options) {
   if (options.format == FileFormat::kCsv) return CsvDialect('\t');
   const Dialect plain = TsvDialect(sample);
   const std::vector<TableRow> rows = SampleRows(sample, CsvDialect('\t'));
   bool quotes = false;
+  bool needless_quotes = false;
   for (const TableRow& row : rows) {
     if (row.stray_quote) return plain;
     for (const Cell& cell : row.cells) {
       if (!cell.quoted && cell.text == kNullCell) return plain;
       quotes = quotes || cell.quoted;
+      needless_quotes = needless_quotes || (cell.quoted && !NeedsQuotes(cell));
     }
   }
   if (!quotes) return plain;
-  const bool header = options.header != false && FindNamedHeader(rows, options) != nullptr;
+  const TableRow* header = options.header == false ? nullptr : FindNamedHeader(rows, options);
+  if (header != nullptr &&
+      (!needless_quotes || std::ranges::any_of(header->cells, &Cell::quoted))) {
+    return CsvDialect('\t');
+  }
   const bool aligned =
       FitOf(rows, options.skip).faults() < FitOf(SampleRows(sample, plain), options.skip).faults();
-  return header || aligned ? CsvDialect('\t') : plain;
+  return aligned ? CsvDialect('\t') : plain;
 }
 
 bool SplitsEveryRow(const Fit& fit) { return fit.split > 0 && fit.unsplit == 0 && fit.uneven == 0; }
@@ -147,6 +158,34 @@ Result<Dialect> DetectSeparator(const Sample& sample, const InputOptions& option
                    "or TSV (--format)");
 }
 
+// Another separator that fits the rows as well as the detected one.
+std::optional<char> RivalSeparator(const Sample& sample, const InputOptions& options,
+                                   char separator) {
+  const auto fit = [&](char c) { return FitOf(SampleRows(sample, CsvDialect(c)), options.skip); };
+  if (separator == '|') return std::nullopt;
+  if (separator != '\t') {
+    const Fit pipes = fit('|');
+    if (pipes.plausible() && pipes.faults() <= fit(separator).faults()) return '|';
+    return std::nullopt;
+  }
+  // Commas are common in TSV values, so they count only if the quotes or the name suggest CSV.
+  if (HasExtension(options.file_name, ".tsv")) return std::nullopt;
+  if (const auto other = SeparatorAroundTabs(sample, options.skip)) return other;
+  for (const char other : {',', ';'}) {
+    if (HasExtension(options.file_name, ".csv") && SplitsEveryRow(fit(other))) return other;
+  }
+  return std::nullopt;
+}
+
+// Whether the row may rather be NAME=VALUE or NAME: VALUE, with a separator within the value.
+bool MayBeAssignment(const TableRow& row) {
+  const std::string& key = row.cells.front().text;
+  if (row.cells.size() == 1 || key.starts_with('#')) return true;
+  // Base64 has = only at its end.
+  return key.substr(0, key.find_last_not_of('=') + 1).find('=') != std::string::npos ||
+         key.find(": ") != std::string::npos;
+}
+
 }  // namespace
 
 std::optional<char> DeclaredSeparator(const Sample& sample) {
@@ -159,9 +198,9 @@ std::optional<char> DeclaredSeparator(const Sample& sample) {
 
 std::vector<TableRow> SampleRows(const Sample& sample, const Dialect& dialect) {
   // The reader removes one byte-order mark, and any in the sample is data.
-  text::Head head{std::string(text::ByteOrderMark(text::Encoding::kUtf8)), true};
+  text::Head head{std::string(text::kByteOrderMark), true};
   head.bytes.append(sample.text);
-  text::TextReader lines(head, text::Encoding::kUtf8, nullptr);
+  text::TextReader lines(head, text::kUtf8, nullptr);
   RowReader reader(lines, dialect);
   const bool cut = !sample.complete && !sample.text.ends_with('\n');
   std::vector<TableRow> rows;
@@ -178,30 +217,31 @@ Result<Dialect> DetectDialect(const Sample& sample, const InputOptions& options)
     return TsvDialect(sample);
   }
   if (options.separator) return WithPadding(sample, options, *options.separator);
-  if (sample.may_be_export) return TsvDialect(sample);
+  if (sample.may_be_export) return TabDialect(sample, options);
   if (const auto declared = DeclaredSeparator(sample))
     return WithPadding(sample, options, *declared);
   return DetectSeparator(sample, options);
 }
 
-std::optional<char> RivalSeparator(const Sample& sample, const InputOptions& options,
-                                   char separator) {
+Status CheckSeparator(const Sample& sample, const InputOptions& options, char separator) {
   const bool detected = options.format == FileFormat::kAuto || options.format == FileFormat::kCsv;
-  if (!detected || options.separator || DeclaredSeparator(sample)) return std::nullopt;
-  const auto fit = [&](char c) { return FitOf(SampleRows(sample, CsvDialect(c)), options.skip); };
-  if (separator == '|') return std::nullopt;
-  if (separator != '\t') {
-    const Fit pipes = fit('|');
-    if (pipes.plausible() && pipes.faults() <= fit(separator).faults()) return '|';
-    return std::nullopt;
+  const std::vector<TableRow> rows = SampleRows(sample, CsvDialect(separator));
+  const auto first = std::ranges::upper_bound(rows, options.skip, {}, &TableRow::line);
+  if (!detected || options.separator || DeclaredSeparator(sample) || first == rows.end()) return {};
+  const std::string flag =
+      separator == '\t' ? "--format tsv" : "--separator " + SeparatorName(separator);
+  if (const auto rival = RivalSeparator(sample, options, separator)) {
+    return InvalidAt(first->line, "two separators fit the rows; pass " + flag + " or --separator " +
+                                      SeparatorName(*rival));
   }
-  // Commas are common in TSV values, so they count only if the quotes or the name suggest CSV.
-  if (HasExtension(options.file_name, ".tsv")) return std::nullopt;
-  if (const auto other = SeparatorAroundTabs(sample, options.skip)) return other;
-  for (const char other : {',', ';'}) {
-    if (HasExtension(options.file_name, ".csv") && SplitsEveryRow(fit(other))) return other;
-  }
-  return std::nullopt;
+  if (separator == '\t' || options.format == FileFormat::kCsv) return {};
+  const auto is_split = [](const TableRow& row) { return row.cells.size() > 1; };
+  if (std::none_of(first, rows.end(), is_split)) return {};
+  if (!std::all_of(first, rows.end(), MayBeAssignment)) return {};
+  return InvalidAt(first->line,
+                   "each key contains = or a colon, as in a file of settings; convert "
+                   "such a file to CSV or JSON, or else pass " +
+                       flag);
 }
 
 std::string SeparatorName(char separator) {

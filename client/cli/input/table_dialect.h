@@ -19,9 +19,8 @@ std::vector<TableRow> SampleRows(const Sample& sample, const Dialect& dialect);
 
 Result<Dialect> DetectDialect(const Sample& sample, const InputOptions& options);
 
-// Another separator that fits the rows as well as the detected one, if no flag has decided.
-std::optional<char> RivalSeparator(const Sample& sample, const InputOptions& options,
-                                   char separator);
+// An error if the rows of a file without a header can be split in another way, and no flag decides.
+Status CheckSeparator(const Sample& sample, const InputOptions& options, char separator);
 
 std::string SeparatorName(char separator);  // as --separator takes it
 

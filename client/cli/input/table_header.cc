@@ -40,7 +40,12 @@ bool IsLetter(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || static_cast<unsigned char>(c) > 0x7f;
 }
 
-// Column names are words. Keys usually contain a digit or punctuation.
+// Column names and titles are words. Keys usually contain a digit or punctuation.
+bool IsWords(std::string_view name) {
+  return std::ranges::all_of(
+      name, [](char c) { return IsLetter(c) || c == '_' || c == '(' || c == ')'; });
+}
+
 bool HasOnlyWords(const TableRow& row) {
   constexpr std::size_t kMaxNameBytes = 64;
   const std::vector<std::string> names = ColumnNames(row);
@@ -50,71 +55,61 @@ bool HasOnlyWords(const TableRow& row) {
   if (names.size() < 2 || !std::all_of(names.begin(), names.end(), is_word)) return false;
   const std::string& first = names.front();
   if (first.size() == 1) return first == "k" && names[1] == "v";
-  return first == "col1" || first == "column1" || first == "column_1" ||
-         std::all_of(first.begin(), first.end(),
-                     [](char c) { return IsLetter(c) || c == '_' || c == '(' || c == ')'; });
+  return first == "col1" || first == "column1" || first == "column_1" || IsWords(first);
 }
 
-// Whether a row of words stands out enough for a warning.
-bool StandsOut(const TableRow* row, const std::vector<TableRow>& rows) {
-  const std::string first = ColumnNames(*row).front();
-  if (first == "key" || first == "name" || first == "id") return true;
-  return row != &rows.back() && !HasOnlyWords(row[1]);
+std::string_view BareName(std::string_view name) {
+  constexpr std::string_view kPunctuation = "'\"`:*_[]<>";
+  name.remove_prefix(std::min(name.find_first_not_of(kPunctuation), name.size()));
+  return name.substr(0, name.find_last_not_of(kPunctuation) + 1);
 }
 
-// "key12" and "key3" both give "key#".
-std::string NamePattern(const TableRow& row, std::size_t column) {
+std::string BareNameAt(const TableRow& row, std::size_t column) {
   const std::vector<std::string> names = ColumnNames(row);
-  std::string pattern;
-  if (column >= names.size()) return pattern;
-  for (const char c : BareName(names[column])) {
-    const bool digit = c >= '0' && c <= '9';
-    if (!digit || !pattern.ends_with('#')) pattern.push_back(digit ? '#' : c);
-  }
-  return pattern;
+  return column < names.size() ? std::string(BareName(names[column])) : std::string();
 }
-
-bool IsValueName(std::string_view name) { return name == "value" || name == "values"; }
 
 // A word, then "value", which the next row does not repeat.
 bool LabelsValues(const TableRow* row, const std::vector<TableRow>& rows) {
-  const std::string first = NamePattern(*row, 0);
-  const std::string second = NamePattern(*row, 1);
-  return IsValueName(second) &&
+  const std::string first = BareNameAt(*row, 0);
+  const std::string second = BareNameAt(*row, 1);
+  return (second == "value" || second == "values") &&
          (HasOnlyWords(*row) || first == "key" || first == "keys" || first == "name" ||
           first == "id") &&
-         (row == &rows.back() || NamePattern(row[1], 1) != second);
+         (row == &rows.back() || BareNameAt(row[1], 1) != second);
 }
 
-// Numbered or qualified names, as in "key1,value1" and "user.id,user.name". They are data if later
-// rows continue the numbering.
-bool ResemblesHeader(const TableRow* row, const std::vector<TableRow>& rows) {
-  const std::string first = NamePattern(*row, 0);
-  const std::string second = NamePattern(*row, 1);
-  if (first.empty() || !IsLetter(first.front())) return false;
+// As in "user.id,user.name".
+bool HasQualifiedNames(const TableRow& row) {
+  const std::string first = BareNameAt(row, 0);
   const std::size_t dot = first.rfind('.');
-  const bool qualified = dot != std::string::npos && second.starts_with(first.substr(0, dot + 1));
-  const std::string_view word = std::string_view(second).substr(0, second.find('#'));
-  if (!qualified && !IsValueName(BareName(word))) return false;
-  return std::none_of(row + 1, rows.data() + rows.size(), [&](const TableRow& later) {
-    return NamePattern(later, 0) == first ||
-           (second.ends_with('#') && NamePattern(later, 1) == second);
-  });
+  return dot != std::string::npos && IsLetter(first.front()) &&
+         BareNameAt(row, 1).starts_with(first.substr(0, dot + 1));
+}
+
+// Of a row that does not name the key and the value. TSV of two columns usually has no header, so
+// there a row of words is suspect only if the next one is different.
+bool MayBeHeader(const TableRow* row, const std::vector<TableRow>& rows, const Dialect& dialect) {
+  if (LabelsValues(row, rows)) return true;
+  const bool last = row == &rows.back();
+  if (HasQualifiedNames(*row)) return !last && !HasQualifiedNames(row[1]);
+  if (!HasOnlyWords(*row)) return false;
+  return dialect.csv || row->width() > 2 || (!last && !HasOnlyWords(row[1]));
 }
 
 // Without a header, nothing marks the rows above `first` as a title rather than as records.
 Status CheckRowsAbove(const TableRow* first, const std::vector<TableRow>& rows,
-                      const Dialect& dialect, std::uint64_t skip, InputNotes& notes) {
+                      std::uint64_t skip) {
   if (first == nullptr || first == rows.data() || first[-1].line <= skip) return {};
   const TableRow& above = first[-1];
   const bool unsplit = above.cells.size() == 1;
-  if (!unsplit && first->line == above.line + 1) return {};
+  const std::string name = BareNameAt(above, 0);
+  const bool stands_out = name.size() > 1 && IsWords(name) && !IsWords(BareNameAt(*first, 0));
+  if (!unsplit && first->line == above.line + 1 && !stands_out) return {};
   const std::string advice = "pass --skip " + std::to_string(above.line) + " if it is a title";
   if (unsplit) return InvalidAt(above.line, "no separator between key and value; " + advice);
-  const std::string problem = ListCells(above) + " has no value; " + advice;
-  if (dialect.csv) return InvalidAt(above.line, problem + ", or --no-header if it is a record");
-  notes.Warn(above.line, problem);
-  return {};
+  return InvalidAt(above.line, ListCells(above) + " has no value; " + advice +
+                                   ", or --no-header if it is a record");
 }
 
 void NoteFirstRecord(const TableRow& row, InputNotes& notes) {
@@ -122,6 +117,11 @@ void NoteFirstRecord(const TableRow& row, InputNotes& notes) {
                                  ? "--skip " + std::to_string(row.line) + " if it is a title"
                                  : "--header if it is a header";
   notes.Note("the first record is " + ListCells(row) + "; pass " + advice);
+}
+
+Error HeaderInDoubt(const TableRow& row, const std::string& how_to_skip) {
+  return InvalidAt(row.line, ListCells(row) + " may be a header; pass " + how_to_skip +
+                                 ", or --no-header if it is a record");
 }
 
 }  // namespace
@@ -140,18 +140,16 @@ std::vector<std::string> ColumnNames(const TableRow& header) {
   return names;
 }
 
-std::string_view BareName(std::string_view name) {
-  constexpr std::string_view kPunctuation = "'\"`:*_[]<>";
-  name.remove_prefix(std::min(name.find_first_not_of(kPunctuation), name.size()));
-  return name.substr(0, name.find_last_not_of(kPunctuation) + 1);
-}
-
 std::string ListCells(const TableRow& row) {
   std::string list;
   for (std::size_t i = 0, width = row.width(); i < width; ++i) {
     list.append(i == 0 ? "\"" : ", \"").append(row.cells[i].text).push_back('"');
   }
   return Excerpt(list);
+}
+
+bool NamesKeyAndValue(const std::string& key, const std::string& value) {
+  return IsNamedHeader({.cells = {{.text = key}, {.text = value}}}, {});
 }
 
 const TableRow* FindNamedHeader(const std::vector<TableRow>& rows, const InputOptions& options) {
@@ -165,7 +163,10 @@ const TableRow* FindNamedHeader(const std::vector<TableRow>& rows, const InputOp
 
 bool DependsOnLaterRows(const std::vector<TableRow>& rows, const InputOptions& options) {
   if (options.header == false || FindNamedHeader(rows, options) != nullptr) return false;
-  return IsTitle(rows.front()) || (!options.header.has_value() && LabelsValues(rows.data(), rows));
+  const TableRow& row = rows.front();
+  if (IsTitle(row)) return true;
+  return rows.size() == 1 && !options.header.has_value() &&
+         (LabelsValues(&row, rows) || HasOnlyWords(row) || HasQualifiedNames(row));
 }
 
 Result<const TableRow*> FindHeader(const std::vector<TableRow>& rows, const Dialect& dialect,
@@ -187,41 +188,28 @@ Result<const TableRow*> FindHeader(const std::vector<TableRow>& rows, const Dial
     return InvalidAt(row.line, "--key-column or --value-column names a column that is not among " +
                                    ListCells(row));
   }
-  if (leads && (options.header == true || !may_be_export)) return named;
-  if (options.header == true) return first == nullptr ? &rows.front() : first;
-
+  if (options.header == true) return leads ? named : first == nullptr ? &rows.front() : first;
+  // An export has no header, and may hold any record. It sets such a first one below an empty line.
+  const bool stated_export = may_be_export && options.format == FileFormat::kTsv;
+  const bool like_export =
+      stated_export || (may_be_export && (rows.size() == 1 || rows.front().line > 1));
+  if (leads && named->line > options.skip && like_export) {
+    return HeaderInDoubt(*named, "--header to skip it");
+  }
+  if (leads) return named;
   if (named != nullptr && named->line <= options.skip) return kNone;
-  const bool unnamed = named == nullptr && first != nullptr;
-  const bool labels = unnamed && LabelsValues(first, rows);
-  const bool resembles = unnamed && ResemblesHeader(first, rows);
-  const TableRow* suspect = labels || (unnamed && HasOnlyWords(*first)) ? first : named;
-  const bool weak = suspect == nullptr;
-  if (weak) {
-    const Status above = CheckRowsAbove(first, rows, dialect, options.skip, notes);
-    if (!above) return above.error();
-    if (!resembles) {
-      auto row = std::ranges::upper_bound(rows, options.skip, {}, &TableRow::line);
-      if (row == rows.begin() && dialect.csv && row->cells.front().text == "sep=") ++row;
-      if (row != rows.end()) NoteFirstRecord(*row, notes);
-      return kNone;
-    }
-    suspect = first;
+  if (named != nullptr && !stated_export) {
+    return HeaderInDoubt(*named, "--header --skip " + std::to_string(named->line - 1) +
+                                     " to skip it and the lines above");
   }
-  const std::string flag = named == nullptr || leads
-                               ? "--header to skip it"
-                               : "--header --skip " + std::to_string(named->line - 1) +
-                                     " to skip it and the lines above";
-  const std::string advice = "pass " + flag + ", or --no-header if it is a record";
-  if (!weak && (dialect.csv || suspect->width() > 2 || (labels && !may_be_export))) {
-    return InvalidAt(suspect->line, ListCells(*suspect) + " may be a header; " + advice);
+  if (first != nullptr && !stated_export && MayBeHeader(first, rows, dialect)) {
+    return HeaderInDoubt(*first, "--header to skip it");
   }
-  // Release 0.1.0 imported this row as a record.
-  if (named != nullptr || labels || resembles || !may_be_export || StandsOut(suspect, rows)) {
-    notes.Warn(suspect->line,
-               ListCells(*suspect) + " looks like a header but is read as a record; " + advice);
-  } else {
-    NoteFirstRecord(*suspect, notes);
-  }
+  const Status above = stated_export ? Status() : CheckRowsAbove(first, rows, options.skip);
+  if (!above) return above.error();
+  auto row = std::ranges::upper_bound(rows, options.skip, {}, &TableRow::line);
+  if (row == rows.begin() && dialect.csv && row->cells.front().text == "sep=") ++row;
+  if (row != rows.end()) NoteFirstRecord(*row, notes);
   return kNone;
 }
 

@@ -16,10 +16,11 @@ namespace decree::cli::input {
 bool IsColumnName(std::string_view column);
 // The normalized names of a header's columns, without blank ones at the end.
 std::vector<std::string> ColumnNames(const TableRow& header);
-// Without the quotes, colons or brackets around it.
-std::string_view BareName(std::string_view name);
 // For messages: "id", "city".
 std::string ListCells(const TableRow& row);
+
+// Whether a row of these two cells would be taken for a header.
+bool NamesKeyAndValue(const std::string& key, const std::string& value);
 
 // The first of the leading rows that names the key and value columns, or null.
 const TableRow* FindNamedHeader(const std::vector<TableRow>& rows, const InputOptions& options);
@@ -27,8 +28,8 @@ const TableRow* FindNamedHeader(const std::vector<TableRow>& rows, const InputOp
 // Whether only the rows after these can show if the first one is a title, a header or a record.
 bool DependsOnLaterRows(const std::vector<TableRow>& rows, const InputOptions& options);
 
-// The header, or null if every row is a record. An error if only a flag can decide. If `rows` may
-// be an export, only a flag makes a row the header.
+// The header, or null if every row is a record. It is the row that names the key and the value,
+// below nothing but titles. An error if another row may be a header, which only a flag can decide.
 Result<const TableRow*> FindHeader(const std::vector<TableRow>& rows, const Dialect& dialect,
                                    bool may_be_export, const InputOptions& options,
                                    InputNotes& notes);

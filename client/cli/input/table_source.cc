@@ -4,7 +4,6 @@
 #include <boost/json.hpp>
 #include <utility>
 
-#include "client/cli/input/export_shape.h"
 #include "client/cli/input/json_path.h"
 #include "client/cli/input/record_fields.h"
 #include "client/cli/input/table_columns.h"
@@ -20,11 +19,9 @@ namespace {
 
 struct TableLayout {
   Dialect dialect;
-  bool escapes = false;
   std::uint64_t skipped_lines = 0;  // by --skip, or as title and header
   std::optional<TableRow> header;
   Columns columns;
-  std::optional<std::chrono::milliseconds> ttl_unit;
 };
 
 // What psql prints after the rows, and what ends the data of COPY.
@@ -39,8 +36,11 @@ bool IsDatabaseFooter(const TableRow& row) {
 
 class TableSource final : public RecordSource {
  public:
-  TableSource(TableLayout layout, text::TextReader& lines, ReadState& state)
-      : layout_(std::move(layout)), rows_(lines, layout_.dialect), state_(state) {}
+  TableSource(TableLayout layout, InputOptions options, text::TextReader& lines, ReadState& state)
+      : layout_(std::move(layout)),
+        options_(std::move(options)),
+        rows_(lines, layout_.dialect),
+        state_(state) {}
 
   std::optional<Result<Record>> Next() override {
     do {
@@ -59,23 +59,16 @@ class TableSource final : public RecordSource {
       return Invalid("the value of \"" + Excerpt(row_.cells[columns.key].text) +
                      "\" is NULL (\\N); remove the row, or leave the value empty");
     }
-    WarnAboutRow();
+    state_.status = CheckIsRecord();
+    if (!state_.status) return std::nullopt;
     if (columns.whole_row) return WholeRow();
     RecordFields fields;
     fields.key = row_.cells[columns.key].text;
     fields.value = std::move(row_.cells[columns.value].text);
     state_.status = Decode(fields.key, row_.cells[columns.key].quoted);
     if (state_.status) state_.status = Decode(fields.value, row_.cells[columns.value].quoted);
-    if (!state_.status) return std::nullopt;
-    fields.key_is_base64 = columns.key_is_base64;
     fields.value_is_base64 = columns.value_is_base64;
-    fields.ttl_unit = layout_.ttl_unit;
-    for (const auto& [column, role] : columns.extra) {
-      if (column >= row_.cells.size() || IsNull(column)) continue;
-      SetField(role, layout_.header->cells[column].text, row_.cells[column].text, fields,
-               state_.notes);
-    }
-    return MakeRecord(std::move(fields));
+    return Complete(std::move(fields));
   }
 
  private:
@@ -90,15 +83,30 @@ class TableSource final : public RecordSource {
       if (IsNull(i)) continue;
       Cell& cell = row_.cells[i];
       if (!IsUtf8(cell.text) || !IsUtf8(name))
-        return Invalid("JSON cannot hold text that is not UTF-8; convert the file first");
+        return Invalid("JSON cannot hold text that is not UTF-8; pass the file's --encoding");
       state_.status = Decode(cell.text, cell.quoted);
       if (!state_.status) return std::nullopt;
       object[name] = cell.text;
     }
     RecordFields fields;
     fields.key = row_.cells[layout_.columns.key].text;
-    fields.key_is_base64 = layout_.columns.key_is_base64;
     fields.value = boost::json::serialize(object);
+    return Complete(std::move(fields));
+  }
+
+  // Adds the columns beside the key and the value.
+  std::optional<Result<Record>> Complete(RecordFields fields) {
+    if (!state_.status) return std::nullopt;
+    fields.key_is_base64 = layout_.columns.key_is_base64;
+    fields.ttl_unit = options_.ttl_unit;
+    for (const auto& [column, role] : layout_.columns.extra) {
+      if (column >= row_.cells.size() || IsNull(column)) continue;
+      const Status set = SetField(role, layout_.header->cells[column].text, row_.cells[column].text,
+                                  options_, fields, state_.notes);
+      if (set) continue;
+      state_.status = InvalidAt(row_.line, set.error().detail());
+      return std::nullopt;
+    }
     return MakeRecord(std::move(fields));
   }
 
@@ -126,11 +134,13 @@ class TableSource final : public RecordSource {
     const std::string escape =
         csv ? "quote a value that contains a " + SeparatorName(layout_.dialect.separator)
             : std::string("write a tab within a value as \\t");
-    return InvalidAt(row_.line,
-                     "found " + std::to_string(row_.width()) + " columns, expected " +
-                         std::to_string(layout_.columns.max_width) + "; " +
-                         (layout_.header ? "" : "pass --key-column and --value-column, or ") +
-                         escape);
+    return InvalidAt(
+        row_.line,
+        "found " + std::to_string(row_.width()) + " columns, expected " +
+            std::to_string(layout_.columns.max_width) + "; " +
+            (layout_.header ? ""
+                            : "pass --key-column 1 --value-column 2 to ignore the others, or ") +
+            escape);
   }
 
   Error TooFewColumns() const {
@@ -141,66 +151,71 @@ class TableSource final : public RecordSource {
   }
 
   bool IsNull(std::size_t column) const {
-    return layout_.escapes && row_.cells[column].text == kNullCell;
+    return options_.format == FileFormat::kTsv && row_.cells[column].text == kNullCell;
   }
 
-  void WarnAboutRow() {
-    const std::string& first = row_.cells.front().text;
-    if (first.starts_with(text::ByteOrderMark(text::Encoding::kUtf8))) {
-      WarnOnce(Topic::kByteOrderMark,
-               "a byte-order mark (U+FEFF) is kept as data; if files were concatenated, import "
-               "each by itself");
+  // With a stated format, every row below the header is a record.
+  Status CheckIsRecord() const {
+    if (options_.format != FileFormat::kAuto) return {};
+    const auto doubt = [this](const std::string& problem) {
+      const char* format = layout_.dialect.csv ? "csv" : "tsv";
+      return InvalidAt(row_.line, problem + ", or pass --format " + format + " if it is data");
+    };
+    const Cell& first = row_.cells.front();
+    if (first.text.starts_with(text::kByteOrderMark)) {
+      return doubt("the line starts with a byte-order mark; import concatenated files one by one");
     }
-    if (first.starts_with("# ") && !row_.cells.front().quoted) {
-      WarnOnce(Topic::kComment, "a line that starts with # is read as a record, not as a comment");
+    if (first.text.starts_with("# ") && !first.quoted) {
+      return doubt("the line may be a comment; remove it");
     }
-    const auto same = [](const Cell& a, const Cell& b) { return a.text == b.text; };
-    if (layout_.header && std::ranges::equal(row_.cells, layout_.header->cells, same)) {
-      WarnOnce(Topic::kRepeatedHeader, "a repetition of the header is read as a record");
+    if (layout_.header &&
+        std::ranges::equal(row_.cells, layout_.header->cells, {}, &Cell::text, &Cell::text)) {
+      return doubt("the line repeats the header; remove it");
     }
-  }
-
-  Status Decode(std::string& cell, bool quoted) {
-    if (!IsUtf8(cell)) {
-      WarnOnce(Topic::kNotUtf8,
-               "bytes that are not UTF-8 are stored unchanged; if this is text in another "
-               "encoding, convert it first, for example with `iconv -f cp1252 -t utf-8`");
-    }
-    if (layout_.dialect.csv) {
-      DecodeCsv(cell, quoted);
-      return {};
-    }
-    if (cell.size() > 1 && cell.starts_with('"') && cell.ends_with('"')) {
-      WarnOnce(Topic::kQuotes, "quotes are kept as data; pass --format csv to remove them");
-    }
-    if (!layout_.escapes || cell.find('\\') == std::string::npos) return {};
-    const auto of_database = DecodeEscapes(cell);
-    if (!of_database) {
-      return InvalidAt(row_.line, of_database.error().detail() +
-                                      ": write \\\\ for a backslash, or pass --format tsv-raw");
-    }
-    if (*of_database) {
-      WarnOnce(
-          Topic::kDatabaseEscapes,
-          "\\b, \\f, \\v, \\0 and \\' are decoded, as in the output of PostgreSQL's COPY or of "
-          "MySQL; if this file has another source, pass --format tsv-raw");
-    } else if (state_.notes.First(Topic::kEscapes)) {
-      state_.notes.Note("decoded backslash escapes (\\t, \\n, \\r, \\\\), first on line " +
-                        std::to_string(row_.line) + "; pass --format tsv-raw to keep backslashes");
+    const Cell& key = row_.cells[layout_.columns.key];
+    if (layout_.dialect.csv && !key.quoted && Trim(key.text) != key.text) {
+      return doubt("the key \"" + Excerpt(key.text) + "\" has a space at one end; remove it");
     }
     return {};
   }
 
-  void DecodeCsv(std::string& cell, bool quoted) {
-    if (!quoted && (cell.starts_with(' ') || cell.ends_with(' '))) {
-      WarnOnce(Topic::kSpaces, "spaces around a key or value are kept as data");
+  Status Decode(std::string& cell, bool quoted) {
+    UnmarkFormula(cell);
+    if (layout_.dialect.csv) {
+      if (!quoted && (cell.starts_with(' ') || cell.ends_with(' '))) {
+        WarnOnce(Topic::kSpaces, "spaces around a key or value are kept as data");
+      }
+      return {};
     }
+    if (options_.format == FileFormat::kTsvRaw) return {};
+    const bool escapes = cell.find('\\') != std::string::npos;
+    if (options_.format == FileFormat::kTsv) {
+      const Status decoded = escapes ? DecodeEscapes(cell) : Status();
+      if (decoded) return {};
+      return InvalidAt(row_.line, decoded.error().detail() +
+                                      ": write \\\\ for a backslash, or pass --format tsv-raw");
+    }
+    if (escapes) {
+      return InvalidAt(row_.line, "the backslash in '" + Excerpt(cell) +
+                                      "' may start an escape; pass --format tsv to decode escapes, "
+                                      "as in an export, or --format tsv-raw to keep backslashes");
+    }
+    if (cell.size() > 1 && cell.starts_with('"') && cell.ends_with('"')) {
+      return InvalidAt(row_.line, "the quotes in " + Excerpt(cell) +
+                                      " may be data; pass --format csv to remove them, or --format "
+                                      "tsv to keep them");
+    }
+    return {};
+  }
+
+  void UnmarkFormula(std::string& cell) {
     if (!cell.starts_with('\'') || !LooksLikeFormula(cell)) return;
-    // The enc column identifies an export. Elsewhere the apostrophe may be data.
+    // The enc column identifies a CSV export, whatever its separator has become. Elsewhere the
+    // apostrophe may be data.
     const auto is_enc = [](const auto& column) { return column.second == FieldRole::kEnc; };
     if (std::ranges::any_of(layout_.columns.extra, is_enc)) {
       cell.erase(0, 1);
-    } else {
+    } else if (layout_.dialect.csv) {
       WarnOnce(Topic::kFormula,
                "an apostrophe before a formula is kept as data, because the file lacks the enc "
                "column of an export");
@@ -212,15 +227,16 @@ class TableSource final : public RecordSource {
   }
 
   const TableLayout layout_;
+  const InputOptions options_;
   RowReader rows_;
   ReadState& state_;
   TableRow row_;
   std::uint64_t open_quote_line_ = 0;  // the previous TSV row, if it ended within quotes
 };
 
-std::string DescribeTable(const TableLayout& layout) {
+std::string DescribeTable(const TableLayout& layout, FileFormat format) {
   const std::string header = layout.header ? ", with a header" : ", without a header";
-  if (!layout.dialect.csv) return (layout.escapes ? "TSV" : "raw TSV") + header;
+  if (!layout.dialect.csv) return (format == FileFormat::kTsvRaw ? "raw TSV" : "TSV") + header;
   return "CSV, " + SeparatorName(layout.dialect.separator) + "-separated" + header;
 }
 
@@ -241,9 +257,8 @@ Result<std::unique_ptr<RecordSource>> OpenTable(const Sample& sample, const Inpu
   if (!dialect) return dialect.error();
   TableLayout layout;
   layout.dialect = *dialect;
-  layout.escapes = !dialect->csv && options.format != FileFormat::kTsvRaw;
+  layout.dialect.only_text = !options.allows_bytes();
   layout.skipped_lines = options.skip;
-  layout.ttl_unit = options.ttl_unit;
   if (dialect->csv && DeclaredSeparator(sample) && options.skip == 0) layout.skipped_lines = 1;
   const std::vector<TableRow> rows = SampleRows(sample, *dialect);
   const auto header = FindHeader(rows, *dialect, sample.may_be_export, options, state.notes);
@@ -251,17 +266,15 @@ Result<std::unique_ptr<RecordSource>> OpenTable(const Sample& sample, const Inpu
   if (*header != nullptr) {
     layout.header = **header;
     if (*header != rows.data() && (*header)[-1].line > layout.skipped_lines) {
-      state.notes.Warn("skipped the lines above the header, up to line " +
+      state.notes.Note("skipped the lines above the header, up to line " +
                        std::to_string(layout.header->line - 1));
     }
-    if (!options.header.has_value() && HasExportShape(sample.text, sample.complete)) {
-      state.notes.Warn("if this is a TSV export, its first line is a record; pass --no-header");
+    if (!options.header.has_value() && sample.may_be_export) {
+      state.notes.Note("a TSV export has no header; import one with --format tsv --no-header");
     }
     layout.skipped_lines = std::max(layout.skipped_lines, layout.header->line);
-  } else if (const auto rival = RivalSeparator(sample, options, dialect->separator)) {
-    state.notes.Warn("columns are split at each " + SeparatorName(dialect->separator) +
-                     ", but another separator fits too; to use it, pass --separator " +
-                     SeparatorName(*rival));
+  } else if (const Status clear = CheckSeparator(sample, options, dialect->separator); !clear) {
+    return clear.error();
   }
   const auto columns = AssignColumns(*header, given, state.notes);
   if (!columns) return columns.error();
@@ -269,9 +282,9 @@ Result<std::unique_ptr<RecordSource>> OpenTable(const Sample& sample, const Inpu
   if (dialect->padded) {
     state.notes.Note("removed one space after each separator; pass --format csv to keep it");
   }
-  state.notes.SetFormat(DescribeTable(layout));
+  state.notes.SetFormat(DescribeTable(layout, options.format));
   return std::unique_ptr<RecordSource>(
-      std::make_unique<TableSource>(std::move(layout), lines, state));
+      std::make_unique<TableSource>(std::move(layout), given, lines, state));
 }
 
 }  // namespace decree::cli::input

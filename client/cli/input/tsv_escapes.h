@@ -10,7 +10,6 @@ namespace decree::cli::input {
 
 inline constexpr std::string_view kNullCell = "\\N";  // of PostgreSQL's COPY and of MySQL
 
-// Returns whether the cell had an escape that only databases write.
-Result<bool> DecodeEscapes(std::string& cell);
+Status DecodeEscapes(std::string& cell);
 
 }  // namespace decree::cli::input

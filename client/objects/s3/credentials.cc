@@ -66,7 +66,7 @@ Result<Credentials> CheckedCredentials(const Credentials& given, const std::stri
 
 Result<Credentials> ParseCredentialsFile(std::string_view bytes, const std::string& profile) {
   const Result<std::string> text = text::DecodeText(bytes);
-  if (!text) return NoCredentials("the file is not UTF-8 or UTF-16 text");
+  if (!text) return NoCredentials("the file is not UTF-8 text");
   std::optional<Credentials> found;
   bool in_profile = false;
   for (std::string_view rest = *text; !rest.empty();) {

@@ -60,8 +60,7 @@ TEST(BatchFileTest, TakesArraysMarksUtf16AndAnyLineEnding) {
   const std::string array = "[" + op + ",\r\n" + op + "]";
   for (const std::string& text :
        {array, "\uFEFF{\"ops\":" + array + "}", op + "\r" + op + "\r",
-        test::Utf16Bytes(u"\uFEFF" + std::u16string(array.begin(), array.end()),
-                         text::Encoding::kUtf16Le)}) {
+        test::Utf16Bytes(u"\uFEFF" + std::u16string(array.begin(), array.end()), "UTF-16LE")}) {
     ASSERT_EQ(WhyNot(text), "");
     EXPECT_EQ(ParseBatchFile(text)->batch.size(), 2u);
   }

@@ -27,8 +27,7 @@ TEST(GzipInputTest, ReadsEveryMemberAndSkipsPadding) {
   const Pairs pairs = {{"a/1", "x"}, {"a/2", "y"}};
   ExpectPairs(test::Gzip("key,value\na/1,x\na/2,y\n"), pairs);
   ExpectPairs(test::Gzip("a/1\tx\na/") + test::Gzip("") + test::Gzip("2\ty\n") + "\0\0"s, pairs);
-  ExpectPairs(test::Gzip(test::Utf16Bytes(u"\uFEFFa/1,x\r\na/2,y", text::Encoding::kUtf16Le)),
-              pairs);
+  ExpectPairs(test::Gzip(test::Utf16Bytes(u"\uFEFFa/1,x\r\na/2,y", "UTF-16LE")), pairs);
   ExpectPairs(test::Gzip("a/1|x,y\n"), {{"a/1", "x,y"}}, {.file_name = "in.PSV.gz"});
 }
 
@@ -43,7 +42,7 @@ TEST(GzipInputTest, ADamagedFileGivesNoRecord) {
   damaged[whole.size() - 8] ^= 1;  // the checksum
   EXPECT_THAT(ReadFile(damaged).refusal, HasSubstr("gzip data is corrupt"));
   EXPECT_THAT(ReadFile(whole + "c,3\n").refusal, HasSubstr("other data follows"));
-  EXPECT_THAT(ReadFile(test::Gzip(whole)).refusal, HasSubstr("gzip twice"));
+  EXPECT_THAT(ReadFile(test::Gzip(whole)).refusal, HasSubstr("Unpack an archive"));
 }
 
 TEST(GzipInputTest, StopsDecompressingAtTheLimitOfALine) {
@@ -56,49 +55,41 @@ TEST(GzipInputTest, StopsDecompressingAtTheLimitOfALine) {
   EXPECT_THAT(ReadFile(file).refusal, HasSubstr("line 1 is longer than the limit of 8 MiB"));
 }
 
-TEST(FileTypeTest, NamesTheTypeAndGivesNoRecord) {
+TEST(FileTypeTest, AFileOfAnotherTypeIsRefused) {
   std::string tar = "in.tsv";
   tar.resize(257);
   tar += "ustar";
   tar.resize(512);
   for (int i = 0; i < 300'000; ++i) tar += "a\t1\n";
   const Pairs cases = {
-      {"HOSTS=db1,db2\nPORTS=80,443\n", ".env"},
-      {"\uFEFF# hosts, ports\r\nexport HOSTS=\"a;b\"\r\n\r\nports = 80;443\r\n", ".env"},
-      {"[db]\nhosts = a,b\n", "INI"},
-      {"---\nhosts: a,b\nports: 80,443\n", "YAML"},
-      {"| key | value |\n|:--|--:|\n| a | 1 |\n", "Markdown"},
-      {"# Cities\n\nkey|value\n-|-\na|1\n", "Markdown"},
-      {"  key | value \r\n------+------\r\n a    | 1,2\r\n(1 row)\r\n", "psql --csv"},
-      {" a | 1\n b | 2\n", "psql --csv"},
-      {"+---+---+\n| k | v |\n+---+---+\n| a | 1 |\n+---+---+\n", "mysql --batch"},
-      {"┌───┬───┐\n│ a │ 1,2 │\n└───┴───┘\n", "aligned"},
-      {"<?xml version=\"1.0\"?>\n<a>1,2</a>\n", "XML"},
-      {"--\nSET x = 0;\ninsert into kv values ('a','1');\n", "SQL"},
-      {"SET a 1,2\nSET b 3,4\n", "Redis commands"},
-      {"*3\r\n$3\r\nSET\r\n$1\r\na\r\n$3\r\n1,2\r\n", "Redis commands"},
-      {"{key: 'a', value: '1'}\n", "JavaScript"},
+      {"HOSTS=db1,db2\nPORTS=80,443\n", "file of settings"},
+      {"\uFEFF# hosts, ports\r\nexport HOSTS=\"a;b\"\r\n\r\nports = 80;443\r\n", "line 1"},
+      {"[db]\nhosts = a,b\n", "line 1"},
+      {"hosts: a,b\nports: 80,443\n", "file of settings"},
+      {"  key | value \r\n------+------\r\n a    | 1,2\r\n(1 row)\r\n", "line 3"},
+      {" a | 1\n b | 2\n", "line 1"},
+      {"<?xml version=\"1.0\"?>\n<a>1,2</a>\n", "line 1"},
+      {"{key: 'a', value: '1'}\n", "line 1"},
       {"[1,2]\n", "found a number"},
       {"REDIS0011\xFA\tredis-ver\x05"
        "7.2.4\xFA\nredis-bits\xC0@\xFF",
-       "Redis RDB"},
-      {"SQLite format 3\0\x10\0,\n"s, "SQLite database"},
-      {"BZh51AY&SY\x01,", "bzip2"},
-      {"PAR1\x15\x04,\n", "Parquet"},
-      {"\x01\x02\xF0\t\x03\0\n\x04,\x05\n"s, "binary file"},
-      {tar, "tar archive"},
-      {test::Gzip(tar), "tar archive"}};
-  for (const auto& [file, type] : cases) {
+       "not UTF-8 text"},
+      {"SQLite format 3\0\x10\0,\n"s, "not UTF-8 text"},
+      {"\x01\x02\xF0\t\x03\0\n\x04,\x05\n"s, "not UTF-8 text"},
+      {tar, "Unpack an archive"},
+      {test::Gzip(tar), "Unpack an archive"}};
+  for (const auto& [file, message] : cases) {
     const Reading reading = ReadFile(file);
-    EXPECT_THAT(reading.refusal, HasSubstr(type)) << Excerpt(file);
+    EXPECT_THAT(reading.refusal, HasSubstr(message)) << Excerpt(file);
     EXPECT_EQ(reading.pairs, Pairs()) << Excerpt(file);
   }
+  EXPECT_THAT(ReadFile("| key | value |\n|:--|--:|\n| a | 1 |\n").refusal, HasSubstr("line 3"));
 }
 
 TEST(FileTypeTest, RecordsMayResembleAnyType) {
   ExpectPairs("A=1,2\n", {{"A=1", "2"}}, {FileFormat::kCsv});
   ExpectPairs("YQ==,1\nYWI=,2\n", {{"YQ==", "1"}, {"YWI=", "2"}});
-  ExpectPairs("a/1,x | y\n", {{"a/1", "x | y"}});
+  ExpectPairs("a/1,x | y\n", {{"a/1", "x | y"}}, {.separator = ','});
   ExpectPairs("key|value\na|1\n(1 row)\n", {{"a", "1"}});
   const std::string table = "k | v\n--+--\na | 1";
   for (const std::string& key : std::vector<std::string>{
@@ -106,28 +97,29 @@ TEST(FileTypeTest, RecordsMayResembleAnyType) {
            "\\N", "%PDF-", "REDIS0011\xFA", "SQLite format 3\0"s, test::Gzip("a\t1\n")}) {
     for (const auto format : {RecordFormat::kJsonLines, RecordFormat::kTsv, RecordFormat::kCsv}) {
       const std::string header(format == RecordFormat::kCsv ? kCsvHeader : "");
-      ExpectPairs(header + ToLine(format, {key, table}) + "\n", {{key, table}});
+      const InputOptions options{format == RecordFormat::kTsv ? FileFormat::kTsv
+                                                              : FileFormat::kAuto};
+      ExpectPairs(header + ToLine(format, {key, table}) + "\n", {{key, table}}, options);
     }
   }
 }
 
-TEST(TsvHeaderTest, EveryOtherSpellingOfKeyAndValueIsAHeader) {
-  for (const char* file : {"Key\tValue\na\t1\n", "value\tkey\n1\ta\n", "KEY \t value\na\t1\n",
-                           "\"key\"\t\"value\"\n\"a\"\t\"1\"\n", "#key\tvalue\na\t1\n"}) {
+TEST(TsvHeaderTest, EverySpellingOfKeyAndValueIsAHeader) {
+  for (const char* file :
+       {"key\tvalue\na\t1\n", "Key\tValue\na\t1\n", "value\tkey\n1\ta\n", "KEY \t value\na\t1\n",
+        "\"key\"\t\"value\"\n\"a\"\t\"1\"\n", "#key\tvalue\na\t1\n"}) {
     EXPECT_THAT(ExpectPairs(file, {{"a", "1"}}), HasSubstr("--no-header"));
   }
   ExpectPairs("Key\tValue\na\t1\n", {{"Key", "Value"}, {"a", "1"}}, {.header = false});
-  ExpectPairs("Key\tValue\n", {{"Key", "Value"}});
-  ExpectPairs("Key\tValue\na\t\x01\n", {{"Key", "Value"}, {"a", "\x01"}});
   EXPECT_THAT(ReadFile("city\tcountry\nOslo\tNorway\n").notes,
               HasSubstr(R"(the first record is "city", "country")"));
 }
 
-TEST(TsvHeaderTest, TheOrderOfShardsIdentifiesAnExport) {
+TEST(TsvHeaderTest, TheOrderOfTheRowsDoesNotMatter) {
   const auto place = [](const auto& pair) {
     return std::pair(ShardOf(pair.first, 64).value, pair);
   };
-  Pairs pairs = {{"value", "key"}};
+  Pairs pairs = {{"Key", "Value"}};
   for (int i = 0; pairs.size() < 20 && i < 100'000; ++i) {
     const std::pair<std::string, std::string> pair("z" + std::to_string(i), "v");
     if (place(pairs.front()) < place(pair)) pairs.push_back(pair);
@@ -135,17 +127,29 @@ TEST(TsvHeaderTest, TheOrderOfShardsIdentifiesAnExport) {
   std::ranges::sort(pairs, {}, place);
   std::string file;
   for (const auto& [key, value] : pairs) file += ToLine(RecordFormat::kTsv, {key, value}) + "\n";
-  ExpectPairs(file, pairs);
+  ExpectPairs(file, Pairs(pairs.begin() + 1, pairs.end()));
+  ExpectPairs(file, pairs, {.format = FileFormat::kTsv, .header = false});
+}
+
+TEST(TsvHeaderTest, AHeaderNeedsAFlagWhereAnExportIsLikely) {
+  EXPECT_THAT(ReadFile("key\tvalue\n").refusal, HasSubstr("--no-header"));
+  EXPECT_THAT(ReadFile("\nKey\tValue\na\t1\n").refusal, HasSubstr("--no-header"));
+  EXPECT_THAT(ReadFile("key\tvalue\na\t1\n", {FileFormat::kTsv}).refusal, HasSubstr("--no-header"));
+  ExpectPairs("key\tvalue\na\t1\n", {{"a", "1"}}, {.skip = 1});
+  ExpectPairs("user\tvalue\nname\tvalue\n", {{"user", "value"}, {"name", "value"}},
+              {FileFormat::kTsv});
 }
 
 TEST(PostgresCopyTest, DecodesEscapesAndReportsNull) {
-  const Reading reading = ReadFile("u/1\t\"Ada\"\nu/2\t\\N\nu/3\ta\\fb\\v\\b\\\\N\n\\.\n");
+  const Reading reading =
+      ReadFile("u/1\t\"Ada\"\nu/2\t\\N\nu/3\ta\\fb\\v\\b\\\\N\n\\.\n", {FileFormat::kTsv});
   EXPECT_EQ(reading.pairs, (Pairs{{"u/1", "\"Ada\""}, {"u/3", "a\fb\v\b\\N"}}));
   EXPECT_THAT(reading.errors, testing::StartsWith("2: the value of \"u/2\" is NULL"));
   EXPECT_EQ(reading.refusal, "");
-  ExpectPairs("key\tvalue\tttl\na\t\"x\"\t\\N\n", {{"a", "\"x\""}});
-  for (const char* path : {"C:\\bin", "C:\\temp\\file", ".\\var", "\\\\host\\files", "a\\01"}) {
-    EXPECT_THAT(ReadFile("a\t"s + path + "\n").refusal, HasSubstr("tsv-raw")) << path;
+  ExpectPairs("key\tvalue\tttl\na\t\"x\"\t\\N\n", {{"a", "\"x\""}}, {FileFormat::kTsv});
+  for (const char* text : {"C:\\Users", "a\\01", "a\\"}) {
+    EXPECT_THAT(ReadFile("a\t"s + text + "\n", {FileFormat::kTsv}).refusal, HasSubstr("tsv-raw"))
+        << text;
   }
 }
 
@@ -160,7 +164,7 @@ TEST(CsvPaddingTest, RemovesOneSpaceAndOnlyWhileEveryRowHasIt) {
 
 TEST(ForeignFieldsTest, ReadsTtls) {
   for (const char* file :
-       {R"([{"key":"a","value":"1","expiration_ttl":600,"expiration":1893456000}])",
+       {R"([{"key":"a","value":"1","expiration_ttl":600,"expiration":null}])",
         R"({"key":"a","value":"1","expirationTtl":"600"})", R"({"key":"a","value":"1","pttl":6e5})",
         R"({"db":0,"key":"a","ttl":600,"type":"string","value":"1","size":1})",
         "TTL Seconds,Value,Key\n600,1,a\n", "key,value,ttl\na,1,0h10m0s\n"}) {
@@ -176,24 +180,30 @@ TEST(ForeignFieldsTest, ReadsTtls) {
 
 TEST(ForeignFieldsTest, ReadsExpiryTimes) {
   for (const char* field :
-       {R"("expiration":1893456000)", R"("ExpireAt":1893456000000)",
-        R"("expiration":"2030-01-01T08:00:00+08:00")", R"("ttl":5,"expireat":1893456000.0)",
-        R"("expires_at":1893456000000.0)"}) {
-    EXPECT_EQ(OnlyRecord(R"({"key":"a","value":"1",)"s + field + "}").expires_at_ms,
-              1'893'456'000'000)
+       {R"("expireat":1893456000)", R"("ExpireAt":1893456000000)",
+        R"("expireat":"2030-01-01T08:00:00+08:00")", R"("ttl":5,"expireat":1893456000.0)",
+        R"("expiresAt":1893456000)", R"("expires_at":1893456000000.0)"}) {
+    const std::string file = R"({"key":"a","value":"1",)"s + field + "}";
+    EXPECT_EQ(OnlyRecord(file, {.expiry_column = "expireat"}).expires_at_ms, 1'893'456'000'000)
         << field;
   }
+  for (const char* file : {"id,until\na,1893456000\n", R"({"id":"a","until":1893456000})"}) {
+    const InputOptions options{.key_column = "id", .value_column = ".", .expiry_column = "Until"};
+    EXPECT_EQ(OnlyRecord(file, options).expires_at_ms, 1'893'456'000'000) << file;
+  }
+  const InputOptions options{.expiry_column = "expiry"};
+  EXPECT_THAT(ReadFile("key,value,expiry\na,1,12/27\n", options).refusal, HasSubstr("found 12/27"));
+  EXPECT_THAT(ReadFile("key,value\na,1\n", options).refusal, HasSubstr("a name in the header"));
 }
 
-TEST(ForeignFieldsTest, SaysThatKeysNeverExpireIfAFieldIsNotRead) {
+TEST(ForeignFieldsTest, AValueColumnTurnsOtherFieldsIntoData) {
   const std::vector<std::pair<const char*, InputOptions>> cases = {
-      {"key,value,expiry\na,1,12/27\n", {}},
-      {R"({"key":"a","value":"1","expire_after":5})", {}},
+      {R"({"key":"a","value":"1","pttl":5})", {.value_column = "value"}},
       {"key,plan,expires\na,1,2001-12-31T00:00:00Z\n", {.value_column = "plan"}},
       {R"({"key":"a","ttl":5})", {.value_column = "."}}};
   for (const auto& [file, options] : cases) {
     EXPECT_EQ(RemainingTtl(OnlyRecord(file, options), bulk::ClusterTime()).count(), 0) << file;
-    EXPECT_THAT(ReadFile(file, options).notes, HasSubstr("will never expire"));
+    EXPECT_THAT(ReadFile(file, options).notes, HasSubstr("is not read as an expiry"));
   }
 }
 

@@ -12,6 +12,7 @@
 #include "kv/base/frame.h"
 #include "tests/client/fake_store.h"
 #include "tests/support/gzip_sample.h"
+#include "tests/support/text_samples.h"
 
 namespace decree::cli {
 namespace {
@@ -55,6 +56,90 @@ TEST_F(ImportExportTest, AnAmbiguityAnywhereInAFileIsFoundBeforeTheFirstWrite) {
   EXPECT_THAT(err_.str(), testing::HasSubstr("earlier records were written"));
 }
 
+// A file that can be read in two ways, and one of these readings.
+struct Doubt {
+  std::string file;
+  std::vector<std::string> options;  // the refusal names the first
+  std::map<std::string, std::string> rows;
+};
+
+std::vector<Doubt> TableDoubts() {
+  const std::string path = "a\t1\nb\tC:\\temp\\new\n";
+  const std::string quoted = "a\t1\nb\t\"x\"\n";
+  const std::string repeated = "key,value\na,1\nb,2\na,3\n";
+  const std::string expires = "key,value,expires\na,1,2001-12-31T00:00:00Z\nb,2,\n";
+  return {
+      {path, {"--format", "tsv-raw"}, {{"a", "1"}, {"b", "C:\\temp\\new"}}},
+      {path, {"--format", "tsv"}, {{"a", "1"}, {"b", "C:\temp\new"}}},
+      {quoted, {"--format", "csv"}, {{"a", "1"}, {"b", "x"}}},
+      {quoted, {"--format", "tsv"}, {{"a", "1"}, {"b", "\"x\""}}},
+      {"key\tvalue\n" + quoted, {"--format", "csv"}, {{"a", "1"}, {"b", "x"}}},
+      {repeated, {"--repeats", "first"}, {{"a", "1"}, {"b", "2"}}},
+      {repeated, {"--repeats", "last"}, {{"a", "3"}, {"b", "2"}}},
+      {expires, {"--value-column", "value"}, {{"a", "1"}, {"b", "2"}}},
+      {expires, {"--expiry-column", "expires"}, {{"b", "2"}}},
+      {"a,1\nb,caf\xE9\n", {"--encoding", "cp1252"}, {{"a", "1"}, {"b", "caf\u00E9"}}},
+      {"a,1\nb,caf\xE9\n", {"--encoding", "utf-8"}, {{"a", "1"}, {"b", "caf\xE9"}}},
+      {test::Utf16Bytes(u"key,value\na,1\n", "UTF-16LE"), {"--encoding", "utf-16le"}, {{"a", "1"}}},
+      {"Cities\t\nc/1\tOslo\n", {"--skip", "1"}, {{"c/1", "Oslo"}}},
+      {"a\t1\tx\n", {"--value-column", "2"}, {{"a", "1"}}},
+      {"a,1\n# b,2\n", {"--format", "csv"}, {{"a", "1"}, {"# b", "2"}}},
+      {"a,1\n\uFEFFb,2\n", {"--format", "csv"}, {{"a", "1"}, {"\uFEFFb", "2"}}},
+      {"key,value\na,1\nkey,value\n", {"--format", "csv"}, {{"a", "1"}, {"key", "value"}}}};
+}
+
+std::vector<Doubt> JsonDoubts() {
+  const std::string lists = R"({"x":[{"key":"a","value":"1"}],"y":[{"key":"b","value":"2"}]})";
+  const std::string etcd = R"({"header":{"cluster_id":1},"kvs":[{"key":"YQ==","value":"MQ==")";
+  return {
+      {lists, {"--key-column", "x[].key"}, {{"a", "1"}}},
+      {lists, {"--key-column", "y[].key"}, {{"b", "2"}}},
+      {R"({"a":"1","a":"2"})", {"--repeats", "last"}, {{"a", "2"}}},
+      {etcd + R"(}],"more":true,"count":9})", {"--key-column", "kvs[].key"}, {{"a", "1"}}},
+      {etcd + R"(,"lease":7}]})", {"--format", "etcd"}, {{"a", "1"}}},
+      {R"([{"key":"a","flags":3,"value":"MQ=="}])", {"--format", "consul"}, {{"a", "1"}}},
+      {R"([{"key":"a","flags":0,"value":"true"}])", {"--format", "json"}, {{"a", "true"}}},
+      {R"({"key":"a","flags":0,"value":"MQ=="})", {"--format", "consul"}, {{"a", "1"}}},
+      {R"({"key":"a","value":"1","expire_after":5})", {"--value-column", "value"}, {{"a", "1"}}},
+      {"{\"key\":\"a\",\"value\":\"\xE9\"}\n{\"key\":\"b\",\"value\":\"2\"}",
+       {"--encoding", "latin1"},
+       {{"a", "\u00E9"}, {"b", "2"}}},
+      {"[{\"key\":\"a\",\"value\":\"\xE9\"}]", {"--encoding", "latin1"}, {{"a", "\u00E9"}}}};
+}
+
+TEST_F(ImportExportTest, AGuessThatWouldChangeDataRefusesTheFileAndNamesTheOption) {
+  for (const std::vector<Doubt>& doubts : {TableDoubts(), JsonDoubts()}) {
+    for (const Doubt& doubt : doubts) {
+      SCOPED_TRACE(doubt.file);
+      store_.rows.clear();
+      std::vector<std::string> command = {"import", Write("in", doubt.file)};
+      EXPECT_EQ(Run(command), kExitError);
+      EXPECT_THAT(err_.str(), testing::HasSubstr(doubt.options.front()));
+      EXPECT_EQ(store_.rows, Rows());
+      command.insert(command.end(), doubt.options.begin(), doubt.options.end());
+      EXPECT_EQ(Run(command), kExitOk) << err_.str();
+      EXPECT_EQ(store_.rows, doubt.rows);
+    }
+  }
+}
+
+TEST_F(ImportExportTest, ARepeatIsFoundAmongAnyNumberOfKeysUnlessItChangesNothing) {
+  std::string file;
+  for (int i = 0; i < 120'000; ++i) file += std::to_string(i) + "\tv\n";
+  EXPECT_EQ(Run({"import", "--dry-run", "-"}, file + "119999\tv\n"), kExitOk) << err_.str();
+  EXPECT_EQ(Run({"import", Write("in.tsv", file + "119999\tw\n")}), kExitError);
+  EXPECT_THAT(err_.str(), testing::HasSubstr("line 120001: the key '119999' is repeated"));
+  EXPECT_EQ(Run({"import", "-"}, "key,value,ttl\na,1,\na,1,1h\n"), kExitError);
+  EXPECT_TRUE(store_.rows.empty());
+}
+
+TEST_F(ImportExportTest, RefusesOptionsThatCannotApply) {
+  EXPECT_EQ(Run({"import", "--encoding", "klingon", "-"}, "a,1\n"), kExitUsage);
+  EXPECT_EQ(Run({"import", "--if-absent", "--repeats", "last", "-"}, "a,1\n"), kExitUsage);
+  EXPECT_EQ(Run({"import", "--key-column", "y[].key", "-"}, R"({"x":[]})"), kExitError);
+  EXPECT_THAT(err_.str(), testing::HasSubstr("an array \"y\""));
+}
+
 TEST_F(ImportExportTest, ADryRunReportsAndWritesNothing) {
   const std::string file = "Key;Value;expires_at\na;1;\nb;2;1\n;3;\n";
   EXPECT_EQ(Run({"import", "--dry-run", "-"}, file), kExitError);
@@ -76,26 +161,30 @@ TEST_F(ImportExportTest, ResumesWithinAJsonArrayOnOneLine) {
   EXPECT_EQ(store_.rows, (Rows{{"b", "2"}}));
 }
 
-TEST_F(ImportExportTest, AFirstKeyThatStartsWithAByteOrderMarkRoundTrips) {
-  const Rows rows = {{"\uFEFFkey", "value"}};
-  store_.rows = rows;
-  ASSERT_EQ(Run({"export", "-", "--format", "tsv"}), kExitOk);
-  store_.rows.clear();
-  EXPECT_EQ(Run({"import", "-"}, out_.str()), kExitOk);
-  EXPECT_EQ(store_.rows, rows);
-}
-
-TEST_F(ImportExportTest, AFirstRecordThatResemblesAHeaderRoundTrips) {
-  store_.rows = {{"Key", "Value"}};
-  ASSERT_EQ(Run({"export", "-", "--format", "tsv"}), kExitOk);
-  store_.rows.clear();
-  EXPECT_EQ(Run({"import", "-"}, out_.str() + "a\t1\n"), kExitOk);
-  EXPECT_EQ(store_.rows, (Rows{{"Key", "Value"}, {"a", "1"}}));
+TEST_F(ImportExportTest, ATsvExportNeedsItsPrintedOptionsOrIsReadExactly) {
+  store_.version = 1;  // 0 would mean that the rows are absent
+  for (const Rows& rows : std::vector<Rows>{{{"\uFEFFkey", "value"}},
+                                            {{"Key", "Value"}, {"z", "1"}},
+                                            {{"key", "value"}, {"z", "1"}},
+                                            {{"\xFF\xFE", "\xFF"}},
+                                            {{"=1+1", "\"C:\\temp\"\n"}}}) {
+    store_.rows = rows;
+    ASSERT_EQ(Run({"export", "-", "--format", "tsv"}), kExitOk);
+    EXPECT_THAT(err_.str(),
+                testing::HasSubstr("`decree import --format tsv --no-header --encoding utf-8 -`"));
+    const std::string file = out_.str();
+    store_.rows.clear();
+    const int exit = Run({"import", "-"}, file);
+    EXPECT_EQ(store_.rows, exit == kExitOk ? rows : Rows()) << file;
+    EXPECT_EQ(Run({"import", "--format", "tsv", "--no-header", "--encoding", "utf-8", "-"}, file),
+              kExitOk);
+    EXPECT_EQ(store_.rows, rows);
+  }
 }
 
 TEST_F(ImportExportTest, ResumesAGzipFile) {
   const std::string path = Write("in.tsv.gz", test::Gzip("a\t1\nb\t\\N\n"));
-  EXPECT_EQ(Run({"import", path}), kExitError);
+  EXPECT_EQ(Run({"import", "--format", "tsv", path}), kExitError);
   EXPECT_EQ(store_.rows, (Rows{{"a", "1"}}));
   store_.rows.clear();
   Write("in.tsv.gz", test::Gzip("a\t1\nb\t2\n"));
@@ -141,8 +230,17 @@ TEST_F(ImportExportTest, FileNamesInAdviceAreEscaped) {
   terminal_ = true;
   store_.admin["GET /v1/admin/cluster"].body = "{}";
   EXPECT_EQ(Run({"debug", "bundle", dir_->path() + "/out\x1b"}), kExitOk) << err_.str();
-  EXPECT_THAT(out_.str(), testing::HasSubstr("out\\x1b.tar.gz"));
+  EXPECT_THAT(out_.str(), testing::HasSubstr("out\\x1b.tar.gz'"));
   EXPECT_EQ(out_.str().find('\x1b'), std::string::npos);
+}
+
+TEST_F(ImportExportTest, SuggestedCommandsAreQuoted) {
+  store_.admin["GET /v1/admin/cluster"].body = "{}";
+  const std::string path = dir_->path() + "/a;b";
+  EXPECT_EQ(Run({"debug", "bundle", path}), kExitOk) << err_.str();
+  EXPECT_THAT(out_.str(), testing::HasSubstr("tar -czf '" + path + ".tar.gz' '" + path + "'\n"));
+  EXPECT_EQ(Run({"scan", "a;b"}), kExitUsage);
+  EXPECT_THAT(err_.str(), testing::HasSubstr("`decree scan --prefix 'a;b'`"));
 }
 
 TEST_F(ImportExportTest, TheDemoReportsABadInputAndNothingElse) {

@@ -6,6 +6,7 @@
 #include <array>
 #include <utility>
 
+#include "client/cli/bulk/tsv_export.h"
 #include "client/cli/input/record_fields.h"
 #include "client/cli/output.h"
 #include "kv/base/base64.h"
@@ -33,6 +34,8 @@ TEST(RecordReaderTest, EverySpellingGivesTheSameRecords) {
            "\"Cities\" 2024,\n# by id, name\nkey,value\ncity/1,Oslo\ncity/2,Lima\n",
            "Exported,today\n\nname,value\ncity/1,Oslo\ncity/2,Lima\n",
            "Cities\nvalue\tkey\nOslo\tcity/1\nLima\tcity/2\n",
+           "key\tvalue\ncity/1\tOslo\ncity/2\tLima\n",
+           "Cities\t\n\t\nName\tValue\ncity/1\tOslo\ncity/2\tLima\n",
            "key|value\ncity/1|Oslo\ncity/2|Lima\n",
            R"( {"key":"city/1","value":"Oslo"})"
            "\n \n"
@@ -40,7 +43,8 @@ TEST(RecordReaderTest, EverySpellingGivesTheSameRecords) {
            R"([{"key":"city/1","value":"Oslo"},{"key_b64":"Y2l0eS8y","value_b64":"TGltYQ=="}])",
            "{\n\"key\":\"city/1\",\n\"value\":\"Oslo\"\n}\n{\n\"key\":\"city/"
            "2\",\"value\":\"Lima\"}",
-           R"({"items":[{"key":"city/1","value":"Oslo"},{"key":"city/2","value":"Lima"}],"n":[2]})",
+           R"({"items":[{"key":"city/1","value":"Oslo"},{"key":"city/2","value":"Lima"}],)"
+           R"("count":2})",
            "{\n\t\"city/1\":\t\"Oslo\",\n\t\"city/2\":\t\"Lima\"\n}\n",
            R"({"header":{"cluster_id":1},"kvs":[{"key":"Y2l0eS8x","value":"T3Nsbw==",)"
            R"("create_revision":2,"mod_revision":2},{"key":"Y2l0eS8y","value":"TGltYQ=="}]})",
@@ -52,9 +56,8 @@ TEST(RecordReaderTest, EverySpellingGivesTheSameRecords) {
       for (const char& c : file) ascii += c == '\n' ? ending : std::string_view(&c, 1);
       const std::u16string wide(ascii.begin(), ascii.end());
       for (const std::string& bytes :
-           {ascii, "\uFEFF" + ascii, test::Utf16Bytes(wide, text::Encoding::kUtf16Le),
-            test::Utf16Bytes(u"\uFEFF" + wide, text::Encoding::kUtf16Le),
-            test::Utf16Bytes(u"\uFEFF" + wide, text::Encoding::kUtf16Be)}) {
+           {ascii, "\uFEFF" + ascii, test::Utf16Bytes(u"\uFEFF" + wide, "UTF-16LE"),
+            test::Utf16Bytes(u"\uFEFF" + wide, "UTF-16BE")}) {
         EXPECT_THAT(ExpectPairs(bytes, Cities()), testing::StartsWith("format: "));
       }
     }
@@ -93,27 +96,21 @@ TEST(RecordReaderTest, AmbiguousFilesNameTheLineAndTheFlagThatSettlesThem) {
   }
 }
 
-TEST(RecordReaderTest, RefusesALikelyHeaderUnlessTheFileMayBeAnExport) {
+TEST(RecordReaderTest, RefusesALikelyHeader) {
   for (const std::string& file : std::vector<std::string>{
-           "Setting\tValue\r\nkey1\tvalue1\r\n", "Key:,Value:\nkey1,value1\n",
+           "Setting\tValue\nkey1\tvalue1\n", "user\temail\nkey1\tvalue1\n",
+           "user.id,user.name\nkey1,value1\n", "Key:,Value:\nkey1,value1\n",
            "'key','value'\nkey1,value1\n",
-           test::Utf16Bytes(u"\uFEFFKeys\tValues\nkey1\tvalue1\n", text::Encoding::kUtf16Le)}) {
+           test::Utf16Bytes(u"\uFEFFKeys\tValues\nkey1\tvalue1\n", "UTF-16LE")}) {
     EXPECT_THAT(ReadFile(file).refusal, HasSubstr("--header")) << Excerpt(file);
     ExpectPairs(file, {{"key1", "value1"}}, {.header = true});
   }
-  EXPECT_THAT(ExpectPairs("Setting\tValue\nos\tbsd\n", {{"Setting", "Value"}, {"os", "bsd"}}),
-              HasSubstr("--header"));
 }
 
-TEST(RecordReaderTest, WarnsAboutAPossibleHeaderUnlessLaterRowsResembleIt) {
-  for (const char* file : {"key1,value1\nhost,local\n", "user.id,user.name\n7,Ada\n",
-                           "Fruit\tColour\r\nfig\tred\r\n", "foo\tvalue\r\nbar\tvalue\r\n"}) {
-    const Reading reading = ReadFile(file);
-    EXPECT_EQ(reading.pairs.size(), 2U) << file << reading.refusal;
-    EXPECT_THAT(reading.notes, HasSubstr("--header")) << file;
-  }
+TEST(RecordReaderTest, AFirstRowThatLaterRowsResembleIsARecord) {
   for (const char* file : {"key1,value1\nkey2,value2\n", "a,value1\nb,value2\n",
-                           "db.host,local\ndb.port,80\n", "host\tlocal\nuser\tada\n"}) {
+                           "db.host,local\ndb.port,80\n", "host\tlocal\nuser\tada\n",
+                           "host\tlocal\r\nuser\tada\r\n", "foo\tvalue\r\nbar\tvalue\r\n"}) {
     const Reading reading = ReadFile(file);
     EXPECT_EQ(reading.pairs.size(), 2U) << file << reading.refusal;
     EXPECT_THAT(reading.notes, Not(HasSubstr("warning"))) << file;
@@ -127,43 +124,28 @@ TEST(RecordReaderTest, AFirstMemberOfOneMebibyteDoesNotHideTheShape) {
   ExpectPairs(R"({"note":")" + large + R"(","key":"a","value":"1"})", {{"a", "1"}});
 }
 
-TEST(RecordReaderTest, NamesTheMembersBesideAnArrayOfRecords) {
-  EXPECT_THAT(ExpectPairs(R"({"name":"app","tags":[{"key":"env","value":"prod"}],"port":80})",
-                          {{"env", "prod"}}),
-              HasSubstr(R"(ignored the members "name", "port")"));
-  EXPECT_THAT(ExpectPairs(R"({"name":{"first":"app"},"items":[]})", {}),
-              HasSubstr(R"(ignored the members "name";)"));
+TEST(RecordReaderTest, IgnoresTheMembersThatDescribeAListing) {
   for (const char* envelope : {R"({"items":[],"next_cursor":null})",
                                R"({"header":{"cluster_id":1},"kvs":[],"more":false,"count":0})"}) {
     EXPECT_THAT(ExpectPairs(envelope, {}), Not(HasSubstr("warning"))) << envelope;
   }
 }
 
-TEST(RecordReaderTest, WarnsIfAGuessedConsulValueIsNotText) {
-  const std::string file = R"([{"key":"a","value":"true","flags":1}])";
-  EXPECT_THAT(ExpectPairs(file, {{"a", "\xB6\xBB\x9E"}}), HasSubstr("--format json"));
-  EXPECT_THAT(ReadFile(file, {FileFormat::kConsul}).notes, Not(HasSubstr("--format json")));
-  EXPECT_THAT(ReadFile(R"([{"key":"a","value":"MQ==","flags":0}])").notes,
-              Not(HasSubstr("warning")));
-}
-
-TEST(RecordReaderTest, TheExtensionOrAWarningSettlesTwoSeparatorsThatFit) {
+TEST(RecordReaderTest, TheExtensionOrAFlagSettlesTwoSeparatorsThatFit) {
   const std::string quoted = "a/1,\"x\ty\"";
-  const Pairs by_tab = {{"a/1,\"x", "y\""}};
   ExpectPairs(quoted + "\r\n", {{"a/1", "x\ty"}}, {.file_name = "in.CSV"});
   ExpectPairs(quoted + "\n", {{"a/1", "x\ty"}}, {FileFormat::kCsv});
-  EXPECT_THAT(ExpectPairs(quoted + "\r\n", by_tab), HasSubstr("--separator comma"));
-  EXPECT_THAT(ExpectPairs(quoted + "\n", by_tab, {.file_name = "export.csv"}),
+  EXPECT_THAT(ReadFile(quoted + "\r\n").refusal, HasSubstr("--separator comma"));
+  EXPECT_THAT(ReadFile(quoted + "\n", {.file_name = "export.csv"}).refusal,
               HasSubstr("--separator comma"));
-  EXPECT_THAT(ExpectPairs(quoted + "\n", by_tab, {.file_name = "export.tsv"}),
-              Not(HasSubstr("--separator")));
-  EXPECT_THAT(ExpectPairs("a/1\tx,y\r\n", {{"a/1", "x,y"}}), Not(HasSubstr("warning")));
+  ExpectPairs(quoted + "\n", {{"a/1,\"x", "y\""}}, {.file_name = "export.tsv"});
+  ExpectPairs("a/1\tx,y\r\n", {{"a/1", "x,y"}});
 
   const std::string piped = "a/1|x,y\na/2|z,w\n";
-  EXPECT_THAT(ReadFile(piped).notes, HasSubstr("--separator pipe"));
-  EXPECT_THAT(ReadFile(piped, {.separator = ','}).notes, Not(HasSubstr("warning")));
+  EXPECT_THAT(ReadFile(piped).refusal, HasSubstr("--separator pipe"));
+  ExpectPairs(piped, {{"a/1|x", "y"}, {"a/2|z", "w"}}, {.separator = ','});
   ExpectPairs(piped, {{"a/1", "x,y"}, {"a/2", "z,w"}}, {.file_name = "in.psv"});
-  EXPECT_THAT(ReadFile("a/1,x|y\na/2,z\n").notes, Not(HasSubstr("warning")));
+  ExpectPairs("a/1,x|y\na/2,z\n", {{"a/1", "x|y"}, {"a/2", "z"}});
 }
 
 TEST(RecordReaderTest, RefusesFilesThatAreBrokenOrNotRecords) {
@@ -180,7 +162,7 @@ TEST(RecordReaderTest, RefusesFilesThatAreBrokenOrNotRecords) {
       {R"({"key":"a","value":"1","if_absent":true})", "decree batch"},
       {R"({"ops":[{"op":"put","key":"a","value":"1"}]})", "decree batch"},
       {"\x1F\x8B\x08", "the gzip data ends early"},
-      {"PK\x03\x04", "save the sheet as CSV"},
+      {"PK\x03\x04\xFF", "save a workbook as CSV"},
       {std::string(100, '['), "too_large: line 1: JSON is nested deeper"},
       {"key,value\n" + std::string(20'000, ','), "too_large: line 2 has more than 16384 columns"},
   };
@@ -201,21 +183,13 @@ TEST(RecordReaderTest, RefusesEndlessRecordsInBoundedMemory) {
   EXPECT_THAT(ReadFile(unclosed).refusal, HasSubstr("line 2: a quote is not closed within"));
 }
 
-TEST(RecordReaderTest, APossibleExportIsReadAsItWasWrittenWithAWarning) {
-  EXPECT_THAT(ExpectPairs("key\tvalue\na\t1\n", {{"key", "value"}, {"a", "1"}}),
-              HasSubstr("--header"));
-  ExpectPairs("key\tvalue\na\t1\n", {{"a", "1"}}, {.header = true});
-  EXPECT_THAT(ExpectPairs("key\tvalue\na\t1\n", {{"a", "1"}}, {.skip = 1}), Not(HasSubstr("warn")));
-  EXPECT_THAT(ExpectPairs("a\t\"b \"\"c\"\"\"\n", {{"a", "\"b \"\"c\"\"\""}}),
-              HasSubstr("--format csv"));
-  ExpectPairs("a\t\"b \"\"c\"\"\"\n", {{"a", "b \"c\""}}, {FileFormat::kCsv});
-  EXPECT_THAT(ExpectPairs("a\tC:\\new\n", {{"a", "C:\new"}}), HasSubstr("--format tsv-raw"));
-  EXPECT_THAT(ExpectPairs("a\t\xE9\n", {{"a", "\xE9"}}), HasSubstr("not UTF-8"));
-  EXPECT_THAT(ExpectPairs("a\t1\n\uFEFFb\t2\n", {{"a", "1"}, {"\uFEFFb", "2"}}),
-              HasSubstr("U+FEFF"));
-  for (const std::string key :
-       {"\xFF\xFE", "\xFE\xFFx", "\x1F\x8B", "{tag}", "{\"a\"", "[", "{}", " ", "sep=,", "a,b"}) {
+TEST(RecordReaderTest, AKeyMayResembleTheStartOfAnotherFormat) {
+  for (const std::string key : {"{tag}", "{\"a\"", "[", "{}", " ", "sep=,", "a,b"}) {
     ExpectPairs(key + "\t\n", {{key, ""}});
+  }
+  ExpectPairs("\x1F\x8B\t\n", {{"\x1F\x8B", ""}}, {FileFormat::kTsv});
+  for (const std::string key : {"\xFF\xFE", "\xFE\xFFx"}) {
+    ExpectPairs(key + "\t\n", {{key, ""}}, {FileFormat::kTsv, text::kUtf8});
   }
   ExpectPairs(" \t{\"key\":1}\n", {{" ", "{\"key\":1}"}});
   ExpectPairs("a\tx\ry\nb\t2\n", {{"a", "x\ry"}, {"b", "2"}});
@@ -237,11 +211,15 @@ TEST(RecordReaderTest, StoresOtherJsonValuesAsTheyAreSpelled) {
 
 TEST(RecordReaderTest, ReportsWhatItIgnores) {
   const std::string consul = R"({"key":"a","flags":3,"value":"MQ=="})";
-  EXPECT_THAT(ExpectPairs(consul, {{"a", "MQ=="}}),
-              testing::AllOf(HasSubstr("field \"flags\""), HasSubstr("--format consul")));
+  EXPECT_THAT(ExpectPairs(consul, {{"a", "MQ=="}}, {FileFormat::kJson}),
+              HasSubstr("field \"flags\""));
   EXPECT_THAT(ExpectPairs(consul, {{"a", "1"}}, {FileFormat::kConsul}), HasSubstr("other than 0"));
   EXPECT_THAT(ExpectPairs("key,value,Owner\na,1,me\n", {{"a", "1"}}), HasSubstr("\"Owner\""));
   EXPECT_THAT(ExpectPairs("key,value\na,'=1\n", {{"a", "'=1"}}), HasSubstr("apostrophe"));
+}
+
+TEST(RecordReaderTest, ACsvExportMayBeSavedAgainWithTabs) {
+  ExpectPairs("key\tvalue\texpires_at\tenc\na\t'=1+1\t\t\n", {{"a", "=1+1"}});
 }
 
 TEST(RecordReaderTest, ABadLineSpoilsOnlyItself) {
@@ -292,7 +270,7 @@ std::string AwkwardBytes(Random& random, std::uint64_t min_parts) {
   return bytes;
 }
 
-TEST(RecordReaderTest, EveryExportIsDetectedAndRoundTrips) {
+TEST(RecordReaderTest, EveryExportRoundTripsAndIsNeverMisread) {
   for (std::uint64_t seed = 1; seed <= 1500 && !HasFailure(); ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     Random random(seed);
@@ -301,12 +279,22 @@ TEST(RecordReaderTest, EveryExportIsDetectedAndRoundTrips) {
     std::vector<Record> records(random.Between(1, 4));
     for (Record& record : records) {
       record = {AwkwardBytes(random, 1), AwkwardBytes(random, 0)};
+      if (format == RecordFormat::kTsv && file.empty()) file = TsvPreamble(record);
       if (format != RecordFormat::kTsv && random.Chance(0.5)) {
         record.expires_at_ms = static_cast<std::int64_t>(random.Between(1ULL << 40, 1ULL << 42));
       }
       file += ToLine(format, record) + "\n";
     }
-    const Reading reading = ReadFile(file);
+    InputOptions options{.repeats = Repeats::kLast};
+    const Reading detected = ReadFile(file, options);
+    if (format == RecordFormat::kTsv) {
+      options = {.format = FileFormat::kTsv,
+                 .encoding = text::kUtf8,
+                 .header = false,
+                 .repeats = Repeats::kLast};
+    }
+    const Reading reading = ReadFile(file, options);
+    EXPECT_TRUE(!detected.refusal.empty() || detected.pairs == reading.pairs) << Printable(file);
     ASSERT_EQ(reading.records.size(), records.size())
         << Printable(file) << reading.refusal << reading.errors;
     for (std::size_t i = 0; i < records.size(); ++i) {
@@ -335,7 +323,7 @@ TEST(RecordReaderTest, JsonDocumentsRoundTripAcrossAnyReadBoundary) {
     file.insert(file.find('\n'), std::size_t{1} << 20, ' ');
     test::SteppedSource source(file + "]", step);
     source.at_once = std::size_t{1} << 20;
-    const Reading reading = ReadFrom(source);
+    const Reading reading = ReadFrom(source, {.repeats = Repeats::kLast});
     EXPECT_EQ(reading.pairs, pairs) << "step " << step << ": " << reading.refusal;
   }
 }

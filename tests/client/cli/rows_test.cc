@@ -37,6 +37,13 @@ TEST(RowsTest, NoCsvCellStartsAFormula) {
   EXPECT_EQ(ToLine(RecordFormat::kCsv, {"k", "\xf8"}), "aw==,'+A==,,base64");
 }
 
+TEST(RowsTest, NoTsvCellStartsAFormula) {
+  EXPECT_EQ(ToLine(RecordFormat::kTsv, {"=1+1", "@SUM(1)"}), "\\=1+1\t\\@SUM(1)");
+  EXPECT_EQ(ToLine(RecordFormat::kTsv, {"\"=A1\"", " \x01+A1"}), "\\\"=A1\"\t \x01\\+A1");
+  EXPECT_EQ(ToLine(RecordFormat::kTsv, {"-5", "-5+A1"}), "-5\t\\-5+A1");
+  EXPECT_EQ(ToLine(RecordFormat::kTsv, {"a=1", "\t=1"}), "a=1\t\\t=1");
+}
+
 TEST(EncodingTest, HexTakesBothCasesAndWholeBytesOnly) {
   std::string bytes;
   ASSERT_TRUE(FromHex("00fFa1", &bytes));

@@ -125,6 +125,8 @@ def _ordered(rng, values, order):
 def _run_import(life, rng, records, form, options):
     store, path, source = life.store, life.store.path("import.data"), options.get("source")
     flags = ["--if-absent"] if options.get("if_absent") else []
+    if options.get("repeats"):
+        flags += ["--repeats", "first" if options.get("if_absent") else "last"]
     if options.get("prefix"):
         flags += ["--prefix", records[0][0][:2]]
         records = [(key[2:], value) for key, value in records]
@@ -133,7 +135,8 @@ def _run_import(life, rng, records, form, options):
     command = ["-o", "json", "import", *flags, *_write_file(path, records, form, options)]
     if options.get("dry_run"):
         counted = json.loads(store.run(*command, "--dry-run", path).stdout)["records"]
-        expect(counted == len(records), f"a dry run counted {counted} of {len(records)} records")
+        wanted = len(dict(records) if options.get("if_absent") else records)
+        expect(counted == wanted, f"a dry run counted {counted} of {wanted} records")
     if source == "stdin":
         store.run(*command, "-", stdin=path)
     elif source in _SIGNALS:
