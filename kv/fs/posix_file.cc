@@ -16,8 +16,8 @@
 #include "kv/base/check.h"
 #include "kv/base/host_process.h"
 #include "kv/fs/error_class.h"
+#include "kv/fs/file_mode.h"
 #include "kv/fs/file_removal.h"
-#include "kv/fs/private_mode.h"
 
 namespace decree::store {
 namespace {

@@ -11,7 +11,7 @@
 #include "kv/engine/rocksdb/disk/file_disk.h"
 #include "kv/engine/rocksdb/disk/offline_file_disk.h"
 #include "kv/fs/file_limit.h"
-#include "kv/fs/private_mode.h"
+#include "kv/fs/file_mode.h"
 #include "server/net/acceptor.h"
 #include "server/net/address.h"
 #include "server/node/control/startup/metadata_check.h"

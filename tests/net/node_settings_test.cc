@@ -63,7 +63,8 @@ TEST(NodeSettingsTest, EachSettingChangesItsOwnFieldAndNoOther) {
       {"", "true"}, {"on|off", "off"}, {"DURATION", "90m"}, {"SIZE", "268435456"}};
   for (const Setting& changed : NodeSettings()) {
     const auto sample = samples.find(changed.placeholder);
-    const std::string text = sample == samples.end() ? "5" : sample->second;
+    std::string text = sample == samples.end() ? "5" : sample->second;
+    if (text == "off" && changed.field.format(NodeOptions()) == "off") text = "on";
     NodeOptions options;
     ASSERT_EQ(changed.field.parse(text, options), "") << changed.name;
     ASSERT_NE(changed.field.format(NodeOptions()), text) << changed.name;

@@ -52,7 +52,7 @@ PartialExport::PartialExport(std::string path)
       file_(open(path_.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, S_IRUSR | S_IWUSR)),
       locked_(LockPartialFile(file_, path_)) {
   // It may have existed. Some file systems have no permissions to set.
-  if (locked_) fchmod(file_.get(), S_IRUSR | S_IWUSR);
+  if (locked_ && file_.get() >= 0) fchmod(file_.get(), S_IRUSR | S_IWUSR);
 }
 
 // Reads from the start, because only that tells whether a line break in CSV is within quotes.

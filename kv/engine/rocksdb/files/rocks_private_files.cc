@@ -3,7 +3,7 @@
 #include <string>
 #include <utility>
 
-#include "kv/fs/private_mode.h"
+#include "kv/fs/file_mode.h"
 
 namespace decree::store {
 namespace {
