@@ -124,6 +124,8 @@ void WatchRun::OnPage(OperationResult&& result) {
     call_ = 0;
     for (const WatchEntry& entry : result.watch.entries) events_.push_back(ToEvent(entry));
     if (events_.empty()) cursor_ = result.watch.cursor;
+    // A page comes every few seconds, but only once the program has taken the events before it.
+    current_until_ = steady_clock::now() + (result.watch.current ? kWatchContactTimeout : 0ms);
     started = std::exchange(started_, nullptr);
   }
   GoOn();
@@ -176,6 +178,12 @@ std::uint64_t WatchRun::cursor() const {
   return cursor_;
 }
 
+bool WatchRun::current() const {
+  if (backend_->Inherited()) return false;
+  const std::lock_guard lock(mutex_);
+  return !end_ && steady_clock::now() < current_until_;
+}
+
 void WatchRun::End(Error why) {
   if (backend_->Inherited()) return;
   std::uint64_t call = 0;
@@ -212,6 +220,8 @@ constexpr std::chrono::milliseconds kLookForFailure{200};
 }  // namespace
 
 std::uint64_t WatchStream::cursor() const { return run_->cursor(); }
+
+bool WatchStream::current() const { return run_->current(); }
 
 Result<WatchEvent> WatchStream::Next(std::chrono::milliseconds timeout) {
   if (auto event = run_->TryNext()) return std::move(*event);

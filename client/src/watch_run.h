@@ -33,6 +33,7 @@ class WatchRun : public Run, public std::enable_shared_from_this<WatchRun> {
   bool Forget(std::uint64_t wait);  // false: it is being answered, or was
   void CancelNext(std::uint64_t wait);
   std::uint64_t cursor() const;
+  bool current() const;
   void End(Error why);  // everybody who waits gets it, and whoever asks later
 
  private:
@@ -54,6 +55,7 @@ class WatchRun : public Run, public std::enable_shared_from_this<WatchRun> {
   std::uint64_t call_ = 0;                                // under way; 0: none
   std::deque<WatchEvent> events_;
   std::uint64_t cursor_ = 0;
+  std::chrono::steady_clock::time_point current_until_;
   Done<WatchRunPtr> started_;      // null once it has begun, or ended
   std::deque<Wait> waits_;
   std::optional<Error> end_;

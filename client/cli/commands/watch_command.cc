@@ -70,8 +70,15 @@ int Watch(Context& context, const WatchArgs& args) {
   const InterruptGuard guard(InterruptGuard::End::kSoon);
   auto watch = context.db().Watch(options);
   if (!watch) return context.Fail(watch.error());
-  while (!Interrupted() && context.out) {
+  for (bool current = true; !Interrupted() && context.out;) {
     const auto event = watch->Next(kLookForInterrupt);
+    if (!event && event.error() == Errc::kDeadlineExceeded && watch->current() != current) {
+      current = !current;
+      context.err << (current ? "decree: the watch is current again\n"
+                              : "decree: warning: no contact with a watched shard for 10 s; "
+                                "changes will be late\n")
+                  << std::flush;
+    }
     if (event) {
       Print(context, *event, args.hex);
     } else if (event.error() != Errc::kDeadlineExceeded) {

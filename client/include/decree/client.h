@@ -146,7 +146,7 @@ struct ScanShardCall {
 struct ScanCall {
   ScanOptions options;
 };
-struct DECREE_ABI_3 WatchCall {
+struct WatchCall {
   WatchOptions options;
 };
 struct MultiGetCall {

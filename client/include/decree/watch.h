@@ -33,11 +33,8 @@
 
 namespace decree {
 
-// The tag is part of the symbols that programs of the previous release are linked to.
-#define DECREE_ABI_3 [[gnu::abi_tag("v3")]]
-
 // What is watched, and since when.
-struct DECREE_ABI_3 WatchOptions {
+struct WatchOptions {
   std::string prefix{};  // only keys that start with it
   // Where another watch ended (WatchStream::cursor), also one over HTTP; unset: from now on. The
   // store keeps ten minutes, and 16 MiB a shard, of what is watched.
@@ -50,7 +47,7 @@ struct DECREE_ABI_3 WatchOptions {
 };
 
 // A put, a delete, or that some are missing.
-struct DECREE_ABI_3 WatchEvent {
+struct WatchEvent {
   // kReset: events are missing here. Read anew what you hold; what is written since follows.
   // kSynced: all initial values have come; only with WatchOptions::initial.
   enum class Kind : std::uint8_t { kPut, kDelete, kReset, kSynced };
@@ -101,6 +98,9 @@ class WatchStream {
   }
   // Where to go on later, after everything that was taken. Moves on without events, too.
   std::uint64_t cursor() const;
+  // False while a watched shard has been out of contact for 10 seconds, or events have waited that
+  // long to be taken. A copy of the keys may then be old. The watch goes on trying.
+  bool current() const;
 
   explicit WatchStream(detail::WatchRunPtr run) : run_(std::move(run)) {}  // by Client::Watch
 

@@ -14,6 +14,7 @@ from ._steps import Steps, Wait, pauses, sleep
 from ._values import Event, Json, Query, parse_bytes, parse_time, parse_version
 
 _SILENCE_S = 15.0  # A watch gets a keep-alive every 5 seconds.
+_CONTACT_S = 10.0
 _RECENT_KEYS = 10_000
 
 
@@ -31,12 +32,19 @@ class Feed:
         self._process = process()
         self._started = False  # With a position, a new stream misses no change.
         self._entering = False
+        self._current_until = 0.0
+        self._shards_respond = True  # As the node's last keep-alive said.
         self.closed = False
+
+    @property
+    def current(self) -> bool:
+        return not self.closed and self._shards_respond and time.monotonic() < self._current_until
 
     def start(self) -> Steps[None]:
         self._entering = True
         try:
             yield from self._advance(lambda: self._started, float("inf"))
+            self._current_until = time.monotonic() + _CONTACT_S
         except BaseException:  # A watch that could not be entered is never closed.
             self._disconnect()
             raise
@@ -128,6 +136,11 @@ class Feed:
                 parse_version(data.get("version")), parse_time(data.get("expires_at")),
                 data.get("expired", False), cursor))
         self._cursor, self._started = cursor, cursor is not None
+        # A node that cannot serve the watch sends only a position, which is no sign of contact.
+        if fields.get("") or fields.get("event"):
+            self._current_until = time.monotonic() + _CONTACT_S
+        if comment := fields.get(""):
+            self._shards_respond = comment != "out of contact"
 
     def _is_repeat(self, event: Event) -> bool:
         """A resumed stream begins somewhat before the last event that was received."""

@@ -28,6 +28,11 @@ class AsyncWatch:
             return event
         raise StopAsyncIteration
 
+    @property
+    def current(self) -> bool:
+        """False while it has been out of contact, or has not been read, for 10 seconds."""
+        return self._feed.current
+
     async def next(self, timeout: float | None = None) -> Event | None:
         """Returns the next event, or None after `timeout` seconds or if closed meanwhile."""
         if self._feed.closed:

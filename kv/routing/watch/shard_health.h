@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 
 #include "decree/result.h"
 #include "kv/base/ids.h"
@@ -28,6 +29,13 @@ class ShardHealth {
   bool IsSilent(ShardId shard, std::uint64_t tick) const {
     const auto wait = expected_.find(shard);
     return wait != expected_.end() && wait->second.since + kSilentTicks < tick;
+  }
+  // Whether the shard, or without one any shard, has been expected since before that tick.
+  bool IsAwaitedSince(std::optional<ShardId> shard, std::uint64_t tick) const {
+    const auto overdue = [tick](const auto& wait) { return wait.second.since < tick; };
+    if (!shard) return std::ranges::any_of(expected_, overdue);
+    const auto wait = expected_.find(*shard);
+    return wait != expected_.end() && overdue(*wait);
   }
   bool MostAreSilent(std::uint64_t tick) const {
     const auto silent = [&](const auto& wait) { return wait.second.since + kSilentTicks < tick; };

@@ -210,6 +210,7 @@ std::optional<OperationResult> WatchHub::NextPage(Watcher& watcher) {
     result.last_shard = shards.back().id;
   }
   const ClusterId cluster = runner_.table().map()->cluster;
+  page.current = watcher.current;
   page.cursor = TaggedCursor(page.cursor, cluster);
   for (WatchEntry& entry : page.entries) entry.cursor = TaggedCursor(entry.cursor, cluster);
   return result;
@@ -380,11 +381,17 @@ void WatchHub::Tick() {
   const Instant now = runner_.executor().Now();
   const std::uint64_t judged_tick = tick_ - std::min(tick_, feeds_.extra_ticks());
   const bool most_are_silent = health_.MostAreSilent(judged_tick);
+  const std::uint64_t contact_tick =
+      tick_ - std::min<std::uint64_t>(tick_, kWatchContactTimeout / kWatchTick - 1);
+  const bool any_is_lost = health_.IsAwaitedSince(std::nullopt, contact_tick);
   for (auto& [id, watcher] : watchers_) {
+    const std::optional<ShardId> only = watcher.begun ? watcher.watch->only_shard() : std::nullopt;
+    const bool lost =
+        watcher.begun && (only ? health_.IsAwaitedSince(only, contact_tick) : any_is_lost);
+    if (std::exchange(watcher.current, !lost) == lost) watcher.keep_alive_at = now;
     const bool keep_alive_due = watcher.done && now >= watcher.keep_alive_at;
     if (keep_alive_due || watcher.spec.expired() || watcher.values_wanted_since) Wake(watcher);
     if (!watcher.proxied || !watcher.begun) continue;
-    const std::optional<ShardId> only = watcher.watch->only_shard();
     if ((only ? health_.IsSilent(*only, judged_tick) : most_are_silent) ||
         tick_ - watcher.values_wanted_since.value_or(tick_) > ShardHealth::kSilentTicks) {
       Fail(watcher, {Errc::kUnavailable, "this node has lost contact with the watched shards"});

@@ -17,6 +17,8 @@ namespace decree {
 // shard may have to enable its history first.
 inline constexpr milliseconds kWatchBeginTimeout{10'000};
 
+inline constexpr milliseconds kWatchContactTimeout{10'000};
+
 struct WatchScope {
   enum class Kind : std::uint8_t {
     kPrefix,
@@ -60,6 +62,7 @@ struct WatchEntry {
 struct WatchPage {
   std::vector<WatchEntry> entries;
   std::uint64_t cursor = 0;  // where to resume after the page
+  bool current = true;       // every watched shard has responded within kWatchContactTimeout
 };
 
 }  // namespace decree

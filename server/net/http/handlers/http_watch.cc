@@ -169,7 +169,10 @@ std::optional<std::string> HttpWatch::Take() {
   std::string piece;
   if (call_) return piece;
   // A comment keeps the connection; the id beside it makes a later resume repeat less.
-  if (page_.entries.empty()) piece = ": watching\n" + RenderPosition(page_.cursor, progress_);
+  if (std::exchange(said_current_, page_.current) != page_.current || page_.entries.empty()) {
+    piece = page_.current ? ": watching\n" : ": out of contact\n";
+  }
+  if (page_.entries.empty()) piece += RenderPosition(page_.cursor, progress_);
   for (; next_entry_ < page_.entries.size(); ++next_entry_, sent_bytes_ = 0) {
     const auto& [item, cursor] = page_.entries[next_entry_];
     if (item->rendered.empty()) item->rendered = RenderEvent(*item);

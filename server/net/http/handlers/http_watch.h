@@ -54,6 +54,7 @@ class HttpWatch final : public HttpStream, public std::enable_shared_from_this<H
   const std::size_t worker_;
   const Duration timeout_;
   const bool progress_;
+  bool said_current_ = true;               // in the last comment
   std::shared_ptr<const WatchSpec> spec_;  // null once the watch has ended
   HttpDone done_;                          // null once the head was given
   std::function<void()> ready_;            // while somebody takes
