@@ -10,7 +10,7 @@ Nanos Clock::WorldTime(Instant local) const {
   if (local.ns >= kFar) return kFar;
   Nanos world = (local.ns - start) / (1'000'000 + drift_ppm) * 1'000'000;
   while (At(world) < local) {
-    world += std::max<Nanos>(1, (local - At(world)).count() * 1'000 / 1'001);
+    world += std::max<Nanos>(1, (local - At(world)).count() - std::max<Nanos>(drift_ppm, 0) * 2);
   }
   return world;
 }

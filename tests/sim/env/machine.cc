@@ -307,6 +307,14 @@ void Machine::JumpAhead(Nanos by) {
   world_.Hurry(*running_->life, by);
 }
 
+void Machine::Freeze(Nanos duration) {
+  if (!up() || running_->life->paused_until > world_.now()) return;
+  world_.Trace("freeze", options_.id, static_cast<std::uint64_t>(duration));
+  options_.clock.start -= duration;
+  world_.Hurry(*running_->life, -duration);
+  Pause(duration);
+}
+
 void Machine::SetDrift(std::int64_t ppm) {
   Clock& clock = options_.clock;
   const Instant before = clock.At(world_.now());

@@ -119,6 +119,8 @@ class Machine {
   void JumpWall(std::int64_t by_ms) { options_.clock.wall_offset_ms += by_ms; }
   // The monotonic clock of this machine alone counts a time that did not pass.
   void JumpAhead(Nanos by);
+  // A pause that its monotonic clock does not show, as in a frozen virtual machine.
+  void Freeze(Nanos duration);
   void SetDrift(std::int64_t ppm);
   // ---- disks that fail for good, or for a while ----
   // How many faults are at work that may cost the node its disks, and its process.

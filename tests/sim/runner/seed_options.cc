@@ -35,7 +35,11 @@ ClusterOptions DrawCluster(Random& random) {
   options.shards = 1u << random.Below(random.Chance(0.1) ? 5 : 3);
   options.workers = 1 + random.Below(2);
   options.disks = random.Chance(0.4) ? random.Between(2, 3) : 1;
-  if (random.Chance(0.3)) options.max_drift_ppm = 4'900;
+  // As far as a time daemon slews a clock, with the allowance that a node has by default.
+  if (random.Chance(0.3)) {
+    options.max_drift_ppm = 83'000;
+    options.consensus.lease_drift_ppm = 160'000;
+  }
   if (random.Chance(0.3)) options.max_wall_skew_ms = 30'000;
   if (random.Chance(0.3)) options.hops.max = 1 * kMillis;
   // Small limits, so that trimming, snapshots and full pipelines happen in seconds.
