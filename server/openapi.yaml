@@ -119,9 +119,8 @@ paths:
       operationId: scan
       summary: Scan or count keys in key order across all shards
       description: >-
-        If the range lies in one shard, the items of a page come from one point in time. With
-        `keys_only`, that holds while their values total less than 8 MiB. For one instant across
-        shards and pages, pass `snapshot`. A page may hold fewer items than `limit`; only `complete` marks the
+        A page or a count shows one instant. For one instant across pages, pass `snapshot`. A page
+        may hold fewer items than `limit`; only `complete` marks the
         end of the scan. With `Accept-Encoding: gzip`, pages of 1 KiB or more are compressed.
       parameters:
         - {name: prefix, in: query, description: Return only keys with this prefix, schema: {type: string}}
@@ -237,6 +236,24 @@ paths:
               schema: {type: object, required: [session], properties: {session: {type: string, description: An opaque ID that needs no escaping in a URL}}}
         '422': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/versions:
+    get:
+      tags: [data]
+      operationId: getVersions
+      summary: Get a version that each shard has reached
+      description: >-
+        A key of that shard with a version up to this one was written before the response. Client
+        libraries use it to validate fewer reads of a transaction. A shard that does not answer
+        within 200 ms is left out.
+      parameters:
+        - {$ref: '#/components/parameters/cluster'}
+      responses:
+        '200':
+          description: The versions by shard ID, as in the header Decree-Shard
+          content:
+            application/json:
+              schema: {type: object, required: [versions], properties: {versions: {type: object, additionalProperties: {type: string}}}}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/snapshots:
     post:
       tags: [data]
@@ -249,6 +266,7 @@ paths:
       parameters:
         - {name: prefix, in: query, description: Only keys with this prefix can be read, schema: {type: string}}
         - {name: ttl, in: query, description: 'It ends once it has not been read for this long, at most 1h', schema: {type: string, default: 1m}}
+        - {name: narrow, in: query, description: "If the token has a longer prefix, take a snapshot of that instead of returning 403", schema: {type: boolean, default: false}}
         - {name: timeout, in: query, description: Timeout for taking the snapshot, schema: {type: string, default: 10s}}
         - {$ref: '#/components/parameters/cluster'}
       responses:
@@ -1055,7 +1073,10 @@ components:
     consistency:
       name: consistency
       in: query
-      schema: {type: string, enum: [linearizable, stale], default: linearizable}
+      description: >-
+        With `per_shard`, each shard may show an instant of its own. With `stale`, any replica may
+        answer.
+      schema: {type: string, enum: [linearizable, per_shard, stale], default: linearizable}
     maxStaleness:
       name: max_staleness
       in: query
@@ -1094,7 +1115,7 @@ components:
       name: sequence
       in: query
       schema: {type: integer, minimum: 1}
-      description: The number of this write in its session. Required with `session`. Never use it for another request
+      description: The number of this write in its session. Required with `session`. Another request with the same number in the same shard gets 422
     oldest:
       name: oldest
       in: query

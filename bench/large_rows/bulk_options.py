@@ -183,7 +183,7 @@ class _Jobs:
             self._read(cluster, "export", self._output())  # fills the caches
             plain = self._read(cluster, "export", self._output())
             yield Figure("export: CPU s", plain.cpu_s)
-            for options in ("--snapshot", "--stale", "--prefix key", "--format tsv"):
+            for options in ("--no-snapshot", "--stale", "--prefix key", "--format tsv"):
                 cost = self._read(cluster, "export", *options.split(), self._output())
                 yield from _compare(f"export {options}", cost, plain)
             for job in (["export", "--format", "jsonl"], ["export", "--format", "csv"]):

@@ -142,7 +142,9 @@ void RunSeek(benchmark::State& state, const Contender* contender) {
   const Client& db = static_cast<DecreeStore*>(current_store)->client();
   const auto limit = static_cast<std::uint32_t>(state.range(0));
   for ([[maybe_unused]] auto iteration : state) {
-    RowRange rows = db.Rows({.start = AnyKey(), .limit = limit, .read = {std::chrono::minutes(1)}});
+    RowRange rows = db.Rows({.start = AnyKey(),
+                             .limit = limit,
+                             .read = {std::chrono::minutes(1), Consistency::kPerShard}});
     Require(rows.begin() != rows.end() && (*rows.begin()).has_value(), "seek a key");
   }
 }

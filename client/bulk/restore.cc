@@ -308,7 +308,10 @@ Status RestoreRun::WriteShard(std::uint32_t shard,
 
 // The nodes count and digest the records, so that none crosses the network again.
 Result<RecordTotals> RestoreRun::ReadShard(std::uint32_t shard) const {
-  KeyRange range{.limit = kMaxScanRows, .shard = ShardId{shard}, .with_sum = true};
+  KeyRange range{.limit = kMaxScanRows,
+                 .consistency = Consistency::kPerShard,
+                 .shard = ShardId{shard},
+                 .with_sum = true};
   auto count = StartOperation(db_, ToOperation(std::move(range), timeout_, OperationKind::kCount));
   while (count.wait_for(milliseconds(100)) != std::future_status::ready) {
     if (Interrupted()) return GivenUp();
@@ -390,7 +393,8 @@ Record ToRecord(const BackupRecord& record) {
 
 Status CheckRestoreTarget(const RestoreRequest& request, const Client& db) {
   if (const auto shards = db.ShardCount(); !shards) return shards.error();
-  const auto first = db.Scan({.limit = 1, .keys_only = true, .read = {request.timeout}});
+  const auto first =
+      db.Scan({.limit = 1, .keys_only = true, .read = {request.timeout, Consistency::kPerShard}});
   if (!first) return first.error();
   if (first->rows.empty() || request.resume) return {};
   return Error(Errc::kPreconditionFailed, "cannot restore: the cluster is not empty");

@@ -102,6 +102,7 @@ class GroupSearch {
     const auto next = unread_.extract(unread_.begin());
     KeyRange range{.after = next.key(),
                    .limit = static_cast<std::uint32_t>(page_rows_),
+                   .consistency = Consistency::kPerShard,
                    .shard = next.mapped()};
     const OperationResult page =
         StartOperation(db_, ToOperation(std::move(range), search_.timeout)).get();

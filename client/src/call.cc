@@ -189,6 +189,15 @@ Result<Operation> MakeGet(GetCall call) {
   return operation;
 }
 
+Result<Operation> MakeGetMany(MultiGetCall call) {
+  if (auto ok = CheckRetry(call.options.retry); !ok) return ok.error();
+  return Operation{.kind = OperationKind::kGetMany,
+                   .consistency = ConsistencyOf(call.options),
+                   .keys = std::move(call.keys),
+                   .timeout = call.options.timeout,
+                   .retry = call.options.retry};
+}
+
 Result<Operation> MakePut(PutCall call) {
   if (auto ok = CheckKey(call.key); !ok) return ok.error();
   if (auto ok = CheckValue(call.value); !ok) return ok.error();
@@ -318,6 +327,23 @@ Result<Value> ToValue(std::string_view key, OperationResult result) {
   if (result.code == Errc::kNotFound) return KeyNotFound(key);
   if (result.code != Errc::kOk) return ToError(result);
   return ValueOf(std::move(result.read));
+}
+
+std::vector<Result<Value>> ToValues(const std::vector<std::string>& keys, OperationResult result) {
+  std::vector<Result<Value>> values;
+  values.reserve(keys.size());
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    if (const auto own = result.key_errors.find(i); own != result.key_errors.end()) {
+      values.emplace_back(own->second);
+    } else if (result.code != Errc::kOk) {
+      values.emplace_back(ToError(result));
+    } else if (ReadResult& row = result.many.rows.at(i); row.version == 0) {
+      values.emplace_back(KeyNotFound(keys[i]));
+    } else {
+      values.emplace_back(ValueOf(std::move(row)));
+    }
+  }
+  return values;
 }
 
 Result<Version> ToVersion(OperationResult result) {

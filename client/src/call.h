@@ -10,6 +10,7 @@
 namespace decree::detail {
 
 Result<Operation> MakeGet(GetCall call);
+Result<Operation> MakeGetMany(MultiGetCall call);
 Result<Operation> MakePut(PutCall call);
 Result<Operation> MakeDel(DelCall call);
 Result<Operation> MakeCas(CasCall call);
@@ -30,6 +31,7 @@ std::optional<std::chrono::system_clock::time_point> ExpiryOf(WallMs expires_at_
 Value ValueOf(ReadResult row);
 Error KeyNotFound(std::string_view key);
 Result<Value> ToValue(std::string_view key, OperationResult result);
+std::vector<Result<Value>> ToValues(const std::vector<std::string>& keys, OperationResult result);
 Result<Version> ToVersion(OperationResult result);
 Result<bool> ToRemoved(OperationResult result);
 Result<std::vector<Version>> ToVersions(OperationResult result);

@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <future>
-#include <map>
 #include <mutex>
 #include <optional>
 #include <utility>
 
 #include "client/src/call.h"
+#include "client/src/client_state.h"
 #include "client/src/direct_reads.h"
 #include "client/src/fork_safe_backend.h"
 #include "client/src/many_jobs.h"
@@ -18,32 +18,21 @@
 #include "client/src/transact_run.h"
 #include "client/src/watch_run.h"
 #include "decree/client_backend.h"
-#include "kv/api/shard_ranges.h"
 #include "kv/base/host_process.h"
 #include "kv/base/process_exit.h"
-#include "kv/routing/key_scan.h"
 #include "kv/routing/operation.h"
 #include "kv/routing/read_snapshots.h"
 
 namespace decree {
 namespace detail {
 
-struct ClientState {
-  std::shared_ptr<ClientBackend> backend;
-  std::chrono::milliseconds timeout{};
-  bool reads_snapshot = false;
-  std::mutex mutex;
-  std::map<std::uint64_t, std::weak_ptr<Run>> runs;  // by call, those that have ended too
-  const std::shared_ptr<TransactThreads> transact_threads = std::make_shared<TransactThreads>();
-
-  ~ClientState() {
-    if (backend->Inherited()) return;
-    for (const auto& [call, run] : runs) {
-      if (const auto alive = run.lock()) alive->Close();
-    }
-    backend->Close();
+ClientState::~ClientState() {
+  if (backend->Inherited()) return;
+  for (const auto& [call, run] : runs) {
+    if (const auto alive = run.lock()) alive->Close();
   }
-};
+  backend->Close();
+}
 
 std::uint64_t NewCall(const StatePtr& state) {
   ResumeForExitHandler();
@@ -143,9 +132,9 @@ void Remember(const StatePtr& state, std::uint64_t call, std::shared_ptr<Run> ru
 constexpr std::chrono::milliseconds kLookForFailure{200};
 
 template <class T>
-Result<T> Await(const StatePtr& state, const std::function<void(Done<T>)>& start) {
-  if (state->backend->Inherited()) return InheritedHandleError();
-  if (state->backend->OnOwnThread()) {
+Result<T> Await(const ClientBackend& backend, const std::function<void(Done<T>)>& start) {
+  if (backend.Inherited()) return InheritedHandleError();
+  if (backend.OnOwnThread()) {
     return Error(
         Errc::kInvalidArgument,
         "a blocking call inside a completion handler would deadlock; use the Async variant");
@@ -154,69 +143,45 @@ Result<T> Await(const StatePtr& state, const std::function<void(Done<T>)>& start
   auto future = promise->get_future();
   start([promise](Result<T> result) { promise->set_value(std::move(result)); });
   while (future.wait_for(kLookForFailure) != std::future_status::ready) {
-    if (state->backend->Failed()) return Error(Errc::kOutcomeUnknown, "the node has failed");
+    if (backend.Failed()) return Error(Errc::kOutcomeUnknown, "the node has failed");
   }
   return future.get();
 }
 
 template <class T, class Call>
 Result<T> LaunchAndWait(const StatePtr& state, Call call) {
-  return Await<T>(state, [&state, &call](Done<T> done) {
+  return Await<T>(*state->backend, [&state, &call](Done<T> done) {
     Launch(state, NewCall(state), std::move(call), std::move(done));
   });
-}
-
-Result<ScanPage> ScanAndWait(const StatePtr& state, const ScanOptions& options,
-                             std::vector<Row> spare = {}) {
-  if (auto page = ScanHere(*state->backend, options, std::move(spare))) return *std::move(page);
-  return LaunchAndWait<ScanPage>(state, ScanCall{options});
-}
-
-// A page of one shard shows one instant. A caller may rely on that, unless its range is open-ended.
-bool MayNeedOneInstant(const ClientState& state, const ScanOptions& options) {
-  if (state.reads_snapshot) return false;
-  KeyRange range{.prefix = options.prefix, .start = options.start, .end = options.end};
-  NarrowToTag(range);
-  if (NamesOneShard(range.prefix)) return true;
-  const bool from_a_key = options.reverse ? !options.end.empty() : !options.start.empty();
-  const bool to_a_key = options.reverse ? !options.start.empty() : !options.end.empty();
-  if (from_a_key && !to_a_key && options.prefix.empty()) return false;
-  const std::shared_ptr<const ShardRanges> known = state.backend->KnownRanges();
-  return !known || known->boundaries() == 0;
-}
-
-// A seek often wants one row, so the default page size is reached in steps. Any other size is the
-// caller's choice. `previous_rows` is 0 for the first page.
-std::uint32_t NextPageRows(const ClientState& state, const ScanOptions& options,
-                           std::size_t previous_rows) {
-  constexpr std::size_t kFirstRows = 4;
-  constexpr std::size_t kGrowth = 8;
-  const std::uint32_t limit = options.limit;
-  if (limit != ScanOptions().limit || MayNeedOneInstant(state, options)) return limit;
-  const std::size_t rows = std::clamp<std::size_t>(kGrowth * previous_rows, kFirstRows, limit);
-  return static_cast<std::uint32_t>(rows);
 }
 
 // Where there is no answer, each of the `count` keys has the reason.
 template <class T, class Call>
 std::vector<Result<T>> LaunchManyAndWait(const StatePtr& state, std::size_t count, Call call) {
   using Answer = std::vector<Result<T>>;
-  Result<Answer> answer = Await<Answer>(state, [&state, &call](const Done<Answer>& done) {
+  Result<Answer> answer = Await<Answer>(*state->backend, [&state, &call](const Done<Answer>& done) {
     Launch(state, NewCall(state), std::move(call), [done](Answer all) { done(std::move(all)); });
   });
   if (!answer) return Answer(count, Result<T>(answer.error()));
   return std::move(*answer);
 }
 
-void StartMany(const StatePtr& state, std::uint64_t call, std::chrono::milliseconds timeout,
-               std::unique_ptr<ManyJob> job) {
-  const auto run =
-      std::make_shared<ManyRun>(state->backend, TimeoutOf(state, timeout), std::move(job));
-  Remember(state, call, run);
-  run->Start();
+}  // namespace
+
+OperationResult RunAndWait(ClientBackend& backend, Operation operation) {
+  Result<OperationResult> result = Await<OperationResult>(backend, [&](Done<OperationResult> done) {
+    ResumeForExitHandler();
+    backend.Start(backend.NewCall(), std::move(operation),
+                  [done = std::move(done)](OperationResult&& ended) { done(std::move(ended)); });
+  });
+  return result ? *std::move(result) : FailedOperation(result.error());
 }
 
-}  // namespace
+Result<ScanPage> ScanAndWait(const StatePtr& state, const ScanOptions& options,
+                             std::vector<Row> spare) {
+  if (auto page = ScanHere(*state->backend, options, std::move(spare))) return *std::move(page);
+  return LaunchAndWait<ScanPage>(state, ScanCall{options});
+}
 
 void Launch(const StatePtr& state, std::uint64_t call, GetCall get, Done<Value> done) {
   auto convert = [key = get.key](OperationResult&& got) { return ToValue(key, std::move(got)); };
@@ -301,17 +266,24 @@ void Launch(const StatePtr& state, std::uint64_t call, AdminCall admin, Done<Adm
 
 void Launch(const StatePtr& state, std::uint64_t call, MultiGetCall get,
             std::function<void(std::vector<Result<Value>>)> done) {
-  const auto timeout = get.options.timeout;
-  StartMany(state, call, timeout,
-            std::make_unique<MultiGetJob>(std::move(get.keys), get.options, std::move(done)));
+  using Values = std::vector<Result<Value>>;
+  Done<Values> answer = [count = get.keys.size(), done = std::move(done)](Result<Values> values) {
+    done(values ? *std::move(values) : Values(count, Result<Value>(values.error())));
+  };
+  auto convert = [keys = get.keys](OperationResult&& got) -> Result<Values> {
+    return ToValues(keys, std::move(got));
+  };
+  Start(state, call, MakeGetMany(std::move(get)), std::move(answer), std::move(convert));
 }
 
 void Launch(const StatePtr& state, std::uint64_t call, MultiWriteCall write,
             std::function<void(std::vector<Result<Version>>)> done) {
   const MultiWriteOptions options = write.options;
-  StartMany(
-      state, call, options.timeout,
+  const auto run = std::make_shared<ManyRun>(
+      state->backend, TimeoutOf(state, options.timeout),
       std::make_unique<MultiWriteJob>(std::move(write.writes), options.retry, std::move(done)));
+  Remember(state, call, run);
+  run->Start();
 }
 
 void Launch(const StatePtr& state, std::uint64_t call, TransactCall transact, Done<void> done) {
@@ -390,7 +362,7 @@ std::shared_ptr<ClientBackend> BackendOf(const Client& client) { return client.s
 
 Result<WatchStream> WatchOneShard(const Client& client, WatchOptions options) {
   const StatePtr& state = client.state_;
-  return Await<WatchStream>(state, [&](Done<WatchStream> done) {
+  return Await<WatchStream>(*state->backend, [&](Done<WatchStream> done) {
     StartWatch(state, NewCall(state), {std::move(options)}, true, std::move(done));
   });
 }
@@ -507,41 +479,13 @@ Result<ScanPage> Client::Scan(ScanOptions options) const {
   return detail::ScanAndWait(state_, options);
 }
 
-RowRange Client::Rows(ScanOptions options) const { return {state_, std::move(options)}; }
+RowRange Client::Rows(ScanOptions options) const {
+  return {state_, std::move(options), UINT64_MAX};
+}
 
 LimitedRows Client::Rows(ScanOptions options, std::uint64_t max_rows) const {
   options.limit = static_cast<std::uint32_t>(std::min<std::uint64_t>(options.limit, max_rows));
-  return {Rows(std::move(options)), max_rows};
-}
-
-RowRange::RowRange(std::shared_ptr<detail::ClientState> state, ScanOptions options)
-    : state_(std::move(state)), options_(std::move(options)) {}
-
-RowRange::Iterator RowRange::begin() {
-  if (!current_) Advance();  // nothing happens once it has ended
-  return Iterator(this);
-}
-
-void RowRange::Advance() {
-  // The next page reuses the memory of a value that the caller has not taken.
-  if (current_ && *current_ && !page_.complete) page_.rows[next_ - 1] = **std::move(current_);
-  current_.reset();
-  while (next_ == page_.rows.size()) {
-    if (page_.complete) return;
-    next_ = 0;
-    const std::uint32_t limit = options_.limit;
-    options_.limit = detail::NextPageRows(*state_, options_, page_.rows.size());
-    auto page = detail::ScanAndWait(state_, options_, std::exchange(page_.rows, {}));
-    options_.limit = limit;
-    if (!page) {
-      page_ = {.rows = {}, .complete = true};
-      current_ = page.error();
-      return;
-    }
-    page_ = std::move(*page);
-    if (!page_.rows.empty()) options_.after = page_.rows.back().key;
-  }
-  current_.emplace(std::move(page_.rows[next_++]));
+  return {RowRange(state_, std::move(options), max_rows), max_rows};
 }
 
 Result<ScanPage> Client::ScanShard(std::uint32_t shard, ScanOptions options) const {
@@ -558,13 +502,9 @@ Snapshot::Snapshot(std::shared_ptr<const Client> reader, std::string id)
 }
 
 Status Snapshot::Release() const {
-  const detail::StatePtr& state = reader_->state_;
-  return detail::Await<void>(state, [&state](detail::Done<void> done) {
-    detail::Start(state, detail::NewCall(state), Operation{.kind = OperationKind::kReleaseSnapshot},
-                  std::move(done), [](const OperationResult& result) {
-                    return result.code == Errc::kOk ? Status() : detail::ToError(result);
-                  });
-  });
+  const OperationResult released =
+      detail::RunAndWait(*reader_->state_->backend, {.kind = OperationKind::kReleaseSnapshot});
+  return released.code == Errc::kOk ? Status() : detail::ToError(released);
 }
 
 Result<WatchStream> Client::Watch(WatchOptions options) const {

@@ -62,7 +62,7 @@ Status LockWaiter::FindQueue() {
 
 Result<LockWaiter::Queue> LockWaiter::ReadQueue() const {
   Queue queue;
-  ScanOptions scan{.prefix = queue_prefix_};
+  ScanOptions scan{.prefix = queue_prefix_, .read = {.consistency = Consistency::kPerShard}};
   for (bool complete = false; !complete;) {
     if (!queue.empty()) scan.after = queue.back().key;
     scan.read.timeout = RequestTimeout();

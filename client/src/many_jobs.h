@@ -1,4 +1,4 @@
-// What MultiGet and MultiWrite do with their keys, apart from sending and waiting (many_run.h).
+// What MultiWrite does with its keys, apart from sending and waiting (many_run.h).
 #pragma once
 
 #include <functional>
@@ -9,24 +9,6 @@
 #include "decree/client.h"
 
 namespace decree::detail {
-
-// Keys of one shard are read together.
-class MultiGetJob : public ManyJob {
- public:
-  using Done = std::function<void(std::vector<Result<Value>>)>;
-  MultiGetJob(std::vector<std::string> keys, ReadOptions options, Done done);
-
-  std::vector<KeyGroup> Split(const ShardRanges& ranges) override;
-  Operation Ask(const KeyGroup& group) override;
-  std::vector<KeyGroup> Take(const KeyGroup& group, OperationResult result) override;
-  void Answer() override { done_(std::move(results_)); }
-
- private:
-  const std::vector<std::string> keys_;
-  const ReadOptions options_;
-  const Done done_;
-  std::vector<Result<Value>> results_;
-};
 
 // Writes of one shard without a condition go as a batch: it cannot fail for some of them alone. The
 // others go one by one. A write waits for the one of the same key before it.

@@ -7,8 +7,12 @@
 #include <utility>
 
 #include "client/src/call.h"
+#include "client/src/client_state.h"
+#include "client/src/direct_reads.h"
 #include "decree/client.h"
 #include "kv/api/limits.h"
+#include "kv/api/shard_ranges.h"
+#include "kv/routing/consistent_read.h"
 #include "kv/routing/key_scan.h"
 
 namespace decree {
@@ -19,6 +23,9 @@ constexpr std::chrono::milliseconds kLongestTransaction = std::chrono::hours(24 
 // lost most often would try least often, and new ones would starve them.
 constexpr int kPausesInRemainingTime = 8;
 constexpr std::chrono::milliseconds kDeadlineMargin{100};
+// Up to this many reads, validating each one costs less than asking all shards for their versions.
+constexpr std::size_t kFewReads = 8;
+constexpr std::size_t kMaxRereadBytes = std::size_t{16} << 10;
 constexpr const char* kRaiseTimeout = "; raise TransactOptions::timeout";
 
 std::chrono::microseconds RandomPause(std::chrono::microseconds longest) {
@@ -53,6 +60,15 @@ Result<T> WithTimeoutHint(Result<T> read, const ReadOptions& options) {
   return Error(Errc::kUnavailable, read.error().detail() + kRaiseTimeout);
 }
 
+// A get is cheaper than a MultiGet of one key, and may read the disk on the calling thread.
+std::vector<Result<Value>> GetAll(const Client& client, const std::vector<std::string>& keys,
+                                  const ReadOptions& options) {
+  if (keys.size() > 1) return client.MultiGet(keys, options);
+  std::vector<Result<Value>> found;
+  found.push_back(client.Get(keys.front(), options));
+  return found;
+}
+
 txn::RangeCheck CheckOfRows(const KeyRange& range, const std::vector<Row>& stored,
                             const std::string& last) {
   txn::RangeCheck check = CoveredPart(range, last);
@@ -72,22 +88,108 @@ Result<Value> Transaction::Get(std::string_view key) {
     if (!value) return detail::KeyNotFound(key);
     return Value{*value, Version{}, std::nullopt};
   }
-  if (!reads_.contains(key) && read_status_) {
-    const ReadOptions options{.timeout = TimeLeft(), .retry = retry_};
-    NoteRead(key, WithTimeoutHint(client_.Get(key, options), options));
-  }
+  if (!reads_.contains(key) && read_status_) Read({std::string(key)});
   const auto read = reads_.find(key);
   if (read == reads_.end()) return read_status_.error();
   if (read->second.version == Version{}) return detail::KeyNotFound(key);
   return read->second;
 }
 
-void Transaction::NoteRead(std::string_view key, Result<Value> stored) {
-  if (stored || stored.error() == Errc::kNotFound) {
-    reads_.emplace(key, stored ? *std::move(stored) : Value{});
-  } else {
-    FailRead("read a key", stored.error());
+// Adds all of the keys to `reads_`, or none. All reads then show one instant again
+// (docs/internals/consistent-reads.md).
+void Transaction::Read(std::vector<std::string> keys) {
+  const std::size_t count = keys.size();
+  const bool fetches = versions_.empty() && reads_.size() >= kFewReads;
+  if (fetches) FetchVersions();  // they count only after a validation
+  const ReadOptions options{.timeout = TimeLeft(), .retry = retry_};
+  Values found = HasRead() ? Reread(keys, options) : GetAll(client_, keys, options);
+  const bool at_once = !found.empty();
+  if (!at_once) {
+    found = GetAll(client_, keys, {options.timeout, Consistency::kPerShard, {}, retry_});
   }
+  bool valid = at_once || !fetches;
+  for (std::size_t i = 0; i < keys.size() && read_status_; ++i) {
+    if (!found[i] && found[i].error() != Errc::kNotFound) {
+      FailRead("read a key", WithTimeoutHint(found[i], options).error());
+      break;
+    }
+    Value value = found[i] ? *std::move(found[i]) : Value{};
+    valid = valid && (at_once || PrecedesValidation(keys[i], value.version));
+    if (i < count) {
+      reads_.try_emplace(keys[i], std::move(value));
+    } else if (reads_.at(keys[i]).version != value.version) {
+      NoteConflict();
+    }
+  }
+  if (!valid && read_status_) Validate();
+  for (std::size_t i = 0; i < count && !read_status_; ++i) reads_.erase(keys[i]);
+}
+
+// Reads the keys at one instant with all earlier ones, which it appends, if that takes at most one
+// request. Otherwise it returns and appends nothing.
+Transaction::Values Transaction::Reread(std::vector<std::string>& keys,
+                                        const ReadOptions& options) const {
+  if (!range_tokens_.empty() || reads_.size() > kFewReads) return {};
+  std::vector<std::string> all = keys;
+  std::size_t bytes = 0;
+  for (const auto& [key, read] : reads_) {
+    all.push_back(key);
+    bytes += read.value.size();
+  }
+  if (bytes > kMaxRereadBytes) return {};
+  const std::shared_ptr<ClientBackend> backend = detail::BackendOf(client_);
+  const std::shared_ptr<const ShardRanges> ranges = backend->KnownRanges();
+  const auto is_apart = [&](const std::string& key) {
+    return ranges->Locate(key) != ranges->Locate(all.front());
+  };
+  bool is_here = true;
+  const auto give_up = [&is_here](const std::vector<std::string>& others) {
+    is_here = false;
+    return Values(others.size(), Result<Value>(Errc::kCancelled));
+  };
+  const bool in_one_shard = !ranges || std::ranges::none_of(all, is_apart);
+  Values found = in_one_shard ? client_.MultiGet(all, options)
+                              : detail::MultiGetHereOr(*backend, all, options, give_up);
+  if (!is_here) return {};
+  keys = std::move(all);
+  return found;
+}
+
+// Such a key had its version at the instant of the other reads too. An absent key has no version
+// that could tell since when it is absent.
+bool Transaction::PrecedesValidation(std::string_view key, Version version) const {
+  if (versions_.empty() || version == Version{}) return false;
+  return version.value <= std::prev(versions_.upper_bound(HashOfKey(key)))->second;
+}
+
+void Transaction::Validate() {
+  const WriteBatch checks = ToBatch(/*with_writes=*/false);
+  read_status_ = CheckSize(checks);
+  if (!read_status_) return;
+  const auto checked = client_.Batch(checks, {.timeout = TimeLeft(), .retry = retry_});
+  if (checked) return;
+  if (checked.error() == Errc::kPreconditionFailed) return NoteConflict();
+  FailRead("check its reads", checked.error());
+}
+
+// A shard that does not answer gets version 0, so that each read of it is validated.
+void Transaction::FetchVersions() {
+  const OperationResult fetched =
+      detail::RunAndWait(*detail::BackendOf(client_), ShardVersionsOperation());
+  versions_.emplace(0, 0);
+  for (const ReadPart& part : fetched.parts) {
+    if (!part.stamp) continue;
+    const ShardRange range = RangeOf(part.shard, fetched.ranges->roots());
+    versions_[range.first()] = part.stamp->version;
+    if (range.last() != UINT64_MAX) versions_.emplace(range.last() + 1, 0);
+  }
+}
+
+void Transaction::NoteConflict() {
+  conflicted_ = true;
+  read_status_ = Error(Errc::kConflict,
+                       "another writer has changed what the transaction read; return from the "
+                       "function, which then runs again");
 }
 
 Error Transaction::FailRead(std::string_view step, const Error& error) {
@@ -100,12 +202,7 @@ std::vector<Result<Value>> Transaction::MultiGet(const std::vector<std::string>&
   for (const std::string& key : keys) {
     if (!writes_.contains(key) && !reads_.contains(key)) unread.push_back(key);
   }
-  if (!unread.empty() && read_status_) {
-    const ReadOptions options{.timeout = TimeLeft(), .retry = retry_};
-    auto stored = client_.MultiGet(unread, options);
-    for (std::size_t i = 0; i < unread.size(); ++i)
-      NoteRead(unread[i], WithTimeoutHint(std::move(stored[i]), options));
-  }
+  if (!unread.empty() && read_status_) Read(std::move(unread));
   std::vector<Result<Value>> values;
   values.reserve(keys.size());
   for (const std::string& key : keys) values.push_back(Get(key));
@@ -131,7 +228,10 @@ Result<ScanPage> Transaction::ScanOnce(ScanOptions& options) {
                        .reverse = options.reverse};
   if (const Status valid = CheckLimits(range); !valid) return valid.error();
   ScanOptions request = options;
-  request.read = {.timeout = TimeLeft(), .retry = retry_};
+  const bool is_first = !HasRead();
+  request.read = {.timeout = TimeLeft(),
+                  .consistency = is_first ? Consistency::kLinearizable : Consistency::kPerShard,
+                  .retry = retry_};
   const txn::ScanRange whole = CoveredPart(range, {}).range;
   for (const auto& [key, write] : writes_) {
     if (!write.value && whole.Contains(key) && request.limit < kMaxScanRows) ++request.limit;
@@ -163,6 +263,8 @@ Result<ScanPage> Transaction::ScanOnce(ScanOptions& options) {
       CheckOfRows(range, stored->rows, page.complete ? "" : options.after);
   if (range_tokens_.insert(txn::ToRangeToken(check.ToOp())).second) range_keys_ += check.keys();
   if (range_keys_ > kMaxRangeKeys) return txn::TooManyRangeKeys();
+  if (!is_first) Validate();
+  if (!read_status_) return read_status_.error();
   return page;
 }
 
@@ -207,12 +309,13 @@ bool Transaction::RanOutOfTime(const Error& error) const {
 }
 
 // One operation per key: a write carries the condition of its own read.
-WriteBatch Transaction::ToBatch() const {
+WriteBatch Transaction::ToBatch(bool with_writes) const {
   WriteBatch batch;
   for (const std::string& token : range_tokens_) batch.CheckRange(token);
   for (const auto& [key, read] : reads_) {
-    if (!writes_.contains(key)) batch.Check(key, read.version);
+    if (!with_writes || !writes_.contains(key)) batch.Check(key, read.version);
   }
+  if (!with_writes) return batch;
   for (const auto& [key, write] : writes_) {
     WriteOptions options{.ttl = write.ttl};
     if (const auto read = reads_.find(key); read != reads_.end()) {
@@ -230,8 +333,14 @@ WriteBatch Transaction::ToBatch() const {
   return batch;
 }
 
-// An error or exception of the function is validated like a commit (T12), because reads of
-// different moments may have caused it.
+Status Transaction::CheckSize(const WriteBatch& batch) const {
+  if (batch.size() <= kMaxBatchOps) return {};
+  return Error(Errc::kInvalidArgument,
+               "the transaction reads or writes " + std::to_string(batch.size()) +
+                   (range_tokens_.empty() ? " keys" : " keys and ranges") + "; the limit is " +
+                   std::to_string(kMaxBatchOps) + ", so divide it into several transactions");
+}
+
 std::optional<Status> Transaction::RunOnce(const Function& function) {
   Status returned;
   std::exception_ptr thrown;
@@ -241,25 +350,16 @@ std::optional<Status> Transaction::RunOnce(const Function& function) {
     thrown = std::current_exception();
     if (!thrown) throw;  // the thread is being cancelled
   }
-  const auto end_with = [&thrown](Status status) {
-    if (thrown) std::rethrow_exception(thrown);
-    return status;
-  };
-  if (!read_status_) return end_with(read_status_);
-  if (thrown || !returned) writes_.clear();
-  const WriteBatch batch = ToBatch();
-  if (batch.empty()) return end_with(returned);
-  if (batch.size() > kMaxBatchOps) {
-    return end_with(Error(Errc::kInvalidArgument,
-                          "the transaction reads or writes " + std::to_string(batch.size()) +
-                              (range_tokens_.empty() ? " keys" : " keys and ranges") +
-                              "; the limit is " + std::to_string(kMaxBatchOps) +
-                              ", so divide it into several transactions"));
-  }
+  if (conflicted_) return std::nullopt;
+  if (thrown) std::rethrow_exception(thrown);
+  if (!read_status_) return read_status_;
+  if (!returned) return returned;
+  const WriteBatch batch = ToBatch(/*with_writes=*/true);
+  if (const Status size = CheckSize(batch); !size || batch.empty()) return size;
   const auto committed = client_.Batch(batch, {.timeout = TimeLeft(), .retry = retry_});
-  if (committed) return end_with(returned);
+  if (committed) return Status();
   if (committed.error() == Errc::kPreconditionFailed) return std::nullopt;
-  return end_with(FailedTo("commit", committed.error(), RanOutOfTime(committed.error())));
+  return Status(FailedTo("commit", committed.error(), RanOutOfTime(committed.error())));
 }
 
 Status Transaction::Run(const Client& client, const Function& function,

@@ -193,6 +193,10 @@ Status CheckLimits(const ScanShardsRequest& request) {
   if (!request.depths.empty() && request.depths.size() != request.shards.size()) {
     return Error(Errc::kInvalidArgument, "a scan request needs one depth for each shard");
   }
+  const std::vector<StampedRead>& confirm = request.extras->stamps->confirm;
+  if (!confirm.empty() && (confirm.size() != request.shards.size() || !request.count_only)) {
+    return Error(Errc::kInvalidArgument, "a confirmation is a count with one stamp for each shard");
+  }
   for (const ShardPosition& position : request.shards) {
     if (Status start = CheckSize("start key", position.start, kMaxKeyBytes + 1); !start) {
       return start;

@@ -9,8 +9,12 @@
 namespace decree {
 namespace {
 
+bool HasLevel6Header(std::string_view payload) {
+  return payload.starts_with(kLevel6PayloadFormat) || payload.starts_with(kLevel8PayloadFormat);
+}
+
 bool HasLevel5Header(std::string_view payload) {
-  return payload.starts_with(kLevel5PayloadFormat) || payload.starts_with(kLevel6PayloadFormat);
+  return payload.starts_with(kLevel5PayloadFormat) || HasLevel6Header(payload);
 }
 
 bool IsHashed(std::string_view payload) {
@@ -19,6 +23,7 @@ bool IsHashed(std::string_view payload) {
 }
 
 std::uint8_t PayloadFormatOf(const PayloadHeader& header) {
+  if (header.level_8) return kLevel8PayloadFormat;
   if (header.level_5) return header.level_6 ? kLevel6PayloadFormat : kLevel5PayloadFormat;
   if (*header.root_depth) return kRootDepthPayloadFormat;
   return header.hashed ? kHashedPayloadFormat : kPayloadFormat;
@@ -59,7 +64,7 @@ void AppendHeader(std::string& payload, const std::optional<PayloadHeader>& head
 Status CheckPayloadFormat(std::string_view payload) {
   if (payload.empty() || HasKnownFormat(payload)) return {};
   return UnknownFormat("a batch of commands in the log", static_cast<std::uint8_t>(payload.front()),
-                       kLevel6PayloadFormat);
+                       kNewestPayloadFormat);
 }
 
 // Unlike Decode, it keeps the capacity of the vectors in `into`.
@@ -74,7 +79,8 @@ bool DecodeHeaderInto(std::string_view payload, PayloadHeader& header) {
   Reader reader(*SplitPayload(payload).header);
   header.hashed = IsHashed(payload);
   header.level_5 = HasLevel5Header(payload);
-  header.level_6 = payload.starts_with(kLevel6PayloadFormat);
+  header.level_6 = HasLevel6Header(payload);
+  header.level_8 = payload.starts_with(kLevel8PayloadFormat);
   header.ranges.clear();
   header.watch = {};
   if (header.level_5) {

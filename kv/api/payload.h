@@ -16,6 +16,7 @@
 #include "decree/result.h"
 #include "kv/api/command.h"
 #include "kv/api/range_check.h"
+#include "kv/base/format_level.h"
 #include "kv/base/ids.h"
 #include "kv/base/shard_range.h"
 #include "kv/upgrade/payload_formats.h"
@@ -69,8 +70,13 @@ struct PayloadHeader {
   std::vector<std::optional<RangeHint>> ranges = {};
   WatchStamp watch = {};  // likewise, after the ranges
 
-  // Selects the only format that this release writes.
-  void UseNewestFormat() { hashed = level_5 = level_6 = true; }
+  bool level_8 = false;  // like `level_6`, and only with it
+
+  // Selects the format that this release writes in a cluster of that level.
+  void UseFormatOf(FormatLevel level) {
+    hashed = level_5 = level_6 = true;
+    level_8 = level >= kFormatLevel8;
+  }
   DECREE_FIELDS(purge_limit, heads_as_of, heads, clock_offset_ms, root_depth)
 };
 

@@ -7,8 +7,14 @@ namespace decree {
 
 // A bound on staleness is met by a linearizable read, which is never stale.
 inline Consistency ConsistencyOf(const ReadOptions& options) {
-  return options.max_staleness > std::chrono::milliseconds(0) ? Consistency::kLinearizable
-                                                              : options.consistency;
+  const bool bounded =
+      options.consistency == Consistency::kStale && options.max_staleness.count() > 0;
+  return bounded ? Consistency::kLinearizable : options.consistency;
+}
+
+// Requests have no kPerShard, because one shard's answer always shows one instant.
+inline Consistency AtOneShard(Consistency consistency) {
+  return consistency == Consistency::kPerShard ? Consistency::kLinearizable : consistency;
 }
 
 }  // namespace decree

@@ -3,10 +3,12 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "kv/api/command.h"
+#include "kv/api/read_stamp.h"
 
 namespace decree {
 
@@ -18,13 +20,15 @@ inline constexpr std::size_t kMaxReadBytes = std::size_t{4} << 20;
 struct ReadManyRequest {
   std::vector<std::string> keys;
   Consistency consistency = Consistency::kLinearizable;
-  DECREE_FIELDS(keys, consistency)
+  Trailing<bool> with_stamp = {};  // format level 8
+  DECREE_FIELDS(keys, consistency, with_stamp)
 };
 
 struct ReadManyResult {
   // Of the first keys of the request, in their order; an absent one has version 0.
   std::vector<ReadResult> rows;
-  DECREE_FIELDS(rows)
+  Trailing<std::optional<ReadStamp>> stamp = {};
+  DECREE_FIELDS(rows, stamp)
 };
 
 }  // namespace decree

@@ -49,7 +49,9 @@ struct TakeReadSnapshot {
   std::uint64_t call = 0;   // the same in all attempts, which then share one snapshot
   NodeId reader;            // pin on this node's replicas where it has them; 0: on the leaders
   std::optional<BackupSources> backup;  // also take a cut of each shard (kv/api/backup.h)
-  DECREE_FIELDS(prefix, ttl_ms, owner, call, reader, backup)
+  // Format level 8: a token with a longer prefix gets a snapshot of that, as its scans do.
+  Trailing<bool> narrow = {};
+  DECREE_FIELDS(prefix, ttl_ms, owner, call, reader, backup, narrow)
 };
 Status CheckLimits(const TakeReadSnapshot& take);
 

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "kv/api/command.h"
+#include "kv/api/read_stamp.h"
 #include "kv/api/record_sum.h"
 #include "kv/base/ids.h"
 #include "kv/base/shard_range.h"
@@ -53,6 +54,13 @@ struct ShardPosition {
   DECREE_FIELDS(shard, start)
 };
 
+struct ScanExtras {
+  bool with_sum = false;  // a count also sums the records
+  Trailing<StampQuery> stamps = {};
+  bool operator==(const ScanExtras&) const = default;
+  DECREE_FIELDS(with_sum, stamps)
+};
+
 struct ScanShardsRequest {
   std::vector<ShardPosition> shards;
   std::string prefix;
@@ -68,12 +76,11 @@ struct ScanShardsRequest {
   bool reverse = false;               // from `end` down to `start`
   bool count_only = false;            // the pages have no rows, and the node chooses their length
   TrailingVector<Depth> depths = {};  // of each shard; empty: none has split
-  // A count also sums the records. It needs `depths`.
-  Trailing<bool> with_sum = {};
+  Trailing<ScanExtras> extras = {};   // they need `depths`
 
   Depth DepthAt(std::size_t index) const { return depths.empty() ? 0 : depths[index]; }
   DECREE_FIELDS(shards, prefix, start, end, max_rows, max_rows_per_shard, max_bytes, keys_only,
-                consistency, reverse, count_only, depths, with_sum)
+                consistency, reverse, count_only, depths, extras)
 };
 
 // A shard's rows from its start up to `next`, all from one view.
@@ -85,16 +92,24 @@ struct ShardPage {
   Epoch epoch;
   std::uint64_t count = 0;       // instead of the rows, if only that was requested
   RecordSum sum = {};            // of the counted records; it travels in the ScanShardsResult
+  ReadStamp stamp = {};          // so does this, if it is wanted
   std::uint64_t read_bytes = 0;  // up to `next`, with all that was left out; it is not sent
   DECREE_FIELDS(rows, next, code, leader, epoch, count)
+};
+
+struct ScanTotals {
+  RecordSum sum;                          // of all pages
+  TrailingVector<ReadStamp> stamps = {};  // one for each page
+  bool operator==(const ScanTotals&) const = default;
+  DECREE_FIELDS(sum, stamps)
 };
 
 struct ScanShardsResult {
   std::vector<ShardPage> pages;  // in the order of the request
   // ScanRow::expires_at_ms of all rows, page by page; zeros at the end are left out.
   std::vector<WallMs> expiries;
-  Trailing<RecordSum> sum = {};  // of all pages
-  DECREE_FIELDS(pages, expiries, sum)
+  Trailing<ScanTotals> totals = {};
+  DECREE_FIELDS(pages, expiries, totals)
 
   void PackExpiries() {  // before it is encoded
     for (const ShardPage& page : pages) {

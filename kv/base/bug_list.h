@@ -200,6 +200,14 @@
       "a backup contains rows that were written after its cut (T11)")                             \
   BUG(READS_NOT_VALIDATED, "transaction", "kv/txn/coordinator.cc",                                \
       "a read-only batch is answered after its first round (T12)")                                \
+  BUG(READ_NOT_CONFIRMED, "transaction", "kv/routing/consistent_read.cc",                         \
+      "a read of several shards is answered after its first round (C2)")                          \
+  BUG(CONFIRMATION_IGNORES_LOCKS, "transaction", "server/node/read/read_queue.cc",                \
+      "a shard confirms a read although a transaction has locked its keys (C3)")                  \
+  BUG(DROPPED_CHANGES_IGNORED, "test", "kv/state/recent_changes.cc",                              \
+      "a shard confirms a read that is older than its list of changes (C3)")                      \
+  BUG(REUSED_SEQUENCE_ANSWERED, "test", "kv/state/sessions.cc",                                   \
+      "another request under the same sequence number gets the first result")                     \
   BUG(WITHHELD_VALUES_IGNORED, "transaction", "kv/txn/coordinator.cc",                            \
       "a batch goes on without the part of a shard that withheld its values")                     \
   BUG(HOME_RULE_NOT_CLAIMED, "transaction", "kv/routing/keyed_batch.cc",                          \

@@ -24,6 +24,7 @@ class RcuCell {
 
   // ---- any thread ----
   bool empty() const { return current_ == nullptr; }
+  const T* current() const { return current_.load(); }  // only the writer may follow the pointer
   // Null if the cell is empty.
   Pin Read() const {
     while (const Version* version = current_) {
@@ -35,7 +36,6 @@ class RcuCell {
   }
 
   // ---- the writer ----
-  const T* current() const { return current_.load(); }
   void Clear() { current_ = nullptr; }
   void Publish(const T& value) { current_ = &CopyOf(value); }
   // Changes the value in place, or a copy if it is pinned. Meanwhile the cell is empty.

@@ -46,6 +46,7 @@ class Caller : public std::enable_shared_from_this<Caller> {
   // Cancels all requests.
   void Close(const Error& reason);
   std::size_t under_way() const { return calls_.size() - polls_; }  // not counting polls
+  bool closed() const { return closed_; }
   Courier& courier() const { return courier_; }
 
  private:

@@ -24,6 +24,8 @@ class Courier {
   virtual void OnRead(ShardId /*shard*/) {}
   // The sender's own node; 0 for a client.
   virtual NodeId self() const { return {}; }
+  // That the cluster has reached, if the sender is one of its nodes. Otherwise 0.
+  virtual FormatLevel format_level() const { return 0; }
 };
 
 }  // namespace decree

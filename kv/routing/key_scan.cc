@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "kv/api/limits.h"
+#include "kv/api/read_bound.h"
 #include "kv/api/shard_map.h"
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
@@ -61,6 +62,16 @@ KeyScan::KeyScan(KeyRange range, std::uint32_t shards, bool count_only)
       start_(FirstPosition(range_)),
       limit_(range_.limit),
       cut_(range_.reverse ? range_.start : range_.end) {
+  if (range_.confirm) {
+    DECREE_CHECK(count_only_);
+    for (const auto& [shard, read] : *range_.confirm) {
+      unfinished_.push_back(shard.id);
+      shards_.emplace(shard.id.value,
+                      Shard{.id = shard.id, .depth = shard.depth, .confirm = &read});
+    }
+    StartRoundIfIdle();
+    return;
+  }
   if (range_.shard || NamesOneShard(range_.prefix)) {
     unfinished_.push_back(range_.shard.value_or(ShardOf(range_.prefix, shards)));
   } else {
@@ -89,7 +100,7 @@ void KeyScan::Follow(const ShardRanges& ranges) {
     });
     for (const ShardAtDepth part : parts) {
       const double share = former.expected_rows / static_cast<double>(parts.size());
-      shards_[part.id.value] = {part.id, former.start, share, 0, part.depth};
+      shards_[part.id.value] = {part.id, former.start, share, 0, part.depth, former.confirm};
       waiting_.push_back(part.id);
     }
     DECREE_CHECK(!parts.empty());
@@ -160,6 +171,7 @@ std::optional<ScanShardsRequest> KeyScan::Next(const Route& route) {
     request.shards.push_back({id, shard.start});
     if (shard.depth != 0) request.depths.resize(request.shards.size() - 1);
     if (shard.depth != 0 || !request.depths.empty()) request.depths.push_back(shard.depth);
+    if (shard.confirm != nullptr) request.extras->stamps->confirm.push_back(*shard.confirm);
     total_rows += shard.expected_rows;
     most_rows = std::max(most_rows, shard.expected_rows);
   }
@@ -171,11 +183,11 @@ std::optional<ScanShardsRequest> KeyScan::Next(const Route& route) {
   const std::size_t bytes = std::min(range_.max_bytes, kMaxScanBytes);
   request.max_bytes = std::max<std::size_t>(1, bytes * request.shards.size() / round_shards_);
   request.keys_only = range_.keys_only;
-  request.consistency = range_.consistency;
+  request.consistency = AtOneShard(range_.consistency);
   request.reverse = order_.reverse;
   request.count_only = count_only_;
-  *request.with_sum = range_.with_sum;
-  if (range_.with_sum) request.depths.resize(request.shards.size());
+  request.extras->with_sum = range_.with_sum;
+  if (range_.with_sum || range_.confirm) request.depths.resize(request.shards.size());
   return request;
 }
 
@@ -188,7 +200,7 @@ Status KeyScan::Take(const ScanShardsRequest& request, ScanShardsResult result) 
                                         " has the wrong number of pages");
   }
   result.UnpackExpiries();
-  sum_.Add(*result.sum);
+  sum_.Add(result.totals->sum);
   bool progress = false;
   for (std::size_t i = 0; i < result.pages.size(); ++i) {
     ShardPage& page = result.pages[i];

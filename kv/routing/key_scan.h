@@ -10,7 +10,8 @@
 // A reverse scan is the mirror image (ScanOrder). A count keeps no rows, so its cut never moves.
 //
 // Each page of a shard is consistent in itself, pages are not with each other: a key written while
-// the scan runs may or may not be seen; one that was there before and stays is seen.
+// the scan runs may or may not be seen; one that was there before and stays is seen. ConsistentRead
+// makes one instant of them.
 //
 // Pure, single-threaded: whoever uses it asks for Next() and carries the requests.
 #pragma once
@@ -19,6 +20,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -46,6 +48,11 @@ enum class PageTime : std::uint8_t {
   kUnlimited,  // each of its requests has the whole timeout
 };
 
+struct ConfirmedShard {
+  ShardAtDepth shard;
+  StampedRead read;
+};
+
 struct KeyRange {
   std::string prefix;                     // only keys that start with it
   std::string start;                      // inclusive; empty: from the first
@@ -60,6 +67,8 @@ struct KeyRange {
   std::vector<ShardId> except = {};   // but not of these parts of it
   bool with_sum = false;              // of a count: also the RecordSum
   PageTime page_time = PageTime::kHalf;
+  // Of a count: it asks only these shards, and counts those that may have changed (StampQuery).
+  std::shared_ptr<const std::vector<ConfirmedShard>> confirm = nullptr;
 };
 // kInvalidArgument or kTooLarge, naming the field.
 Status CheckLimits(const KeyRange& range);
@@ -112,6 +121,7 @@ class KeyScan {
     double expected_rows = 0;  // of its next page
     unsigned failures = 0;     // requests in a row that did not read it
     Depth depth = 0;
+    const StampedRead* confirm = nullptr;  // in `range_`
   };
   bool BeforeCut(const std::string& position) const { return order_.Precedes(position, cut_); }
   Shard& Find(ShardId id) { return shards_.at(std::uint64_t{id.value}); }

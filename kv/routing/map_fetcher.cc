@@ -83,6 +83,7 @@ void MapFetcher::OnAnswer(std::uint64_t attempt, RpcResponse response) {
     Result<ShardMap> map = DecodeResponse<Method::kGetMap>(response);
     // A late answer of an earlier attempt is as good as any.
     if (map && !map->shards.empty()) {
+      format_level_ = std::max(format_level_, response.info->format_level);
       arrived_(std::make_shared<const ShardMap>(std::move(*map)));
       return Succeed();
     }

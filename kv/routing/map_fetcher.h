@@ -37,6 +37,7 @@ class MapFetcher : public std::enable_shared_from_this<MapFetcher> {
 
   const std::string& last_error() const { return last_error_; }
   Errc last_code() const { return last_code_; }
+  FormatLevel format_level() const { return format_level_; }  // the highest that a node has named
 
  private:
   struct Waiter {
@@ -61,6 +62,7 @@ class MapFetcher : public std::enable_shared_from_this<MapFetcher> {
   Instant last_background_{INT64_MIN / 2};
   Errc last_code_ = Errc::kUnavailable;
   std::string last_error_;
+  FormatLevel format_level_ = 0;
 };
 
 }  // namespace decree

@@ -1,8 +1,10 @@
 // What the HTTP handlers and the client library ask of a Router, and what they get back.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -31,8 +33,8 @@ enum class OperationKind : std::uint8_t {
   kMark,
   kBatch,
   kClaim,
-  kWatch,  // takes the next page of a watch: see WatchHub
-  kGetMany,
+  kWatch,    // takes the next page of a watch: see WatchHub
+  kGetMany,  // of any shards
   kSkip,
   kScanRange,  // of all shards
   kShardCall,  // see ShardCall
@@ -50,11 +52,11 @@ struct Operation {
   Condition condition;
   std::uint64_t ttl_ms = 0;
   Consistency consistency = Consistency::kLinearizable;
-  ShardId shard;     // scan, mark, skip, get many: the shard; others: computed from the keys
+  ShardId shard;     // scan, mark, skip: the shard; others: computed from the keys
   ScanRequest scan;  // scan
   std::vector<BatchOp> ops;  // batch; may be empty, or repeat a key (kv/routing/merged_writes.h)
   std::shared_ptr<const WatchSpec> watch;
-  std::vector<std::string> keys;          // get many; all of the shard
+  std::vector<std::string> keys;          // get many
   std::shared_ptr<const KeyRange> range;  // scan range, count, delete range
   // put, delete, batch: whoever asks for the same under the same key within an hour gets the first
   // answer, and for something else kImpossible (kv/routing/idempotency.h). Empty: none.
@@ -64,8 +66,7 @@ struct Operation {
   RetryPolicy retry;
   Method method = Method::kWrite;  // shard call
   // Scan, skip and shard call: the depth of `shard` that the operation is meant for. After a
-  // split it ends with kStaleMap, as does a get of many keys that are no longer together. None:
-  // whatever depth the shard has.
+  // split it ends with kStaleMap. None: whatever depth the shard has.
   std::optional<Depth> depth = 0;
   bool bulk = false;  // set by the BulkQueue once the write may start
   // Take snapshot: the Router renews it while a copy of the result's `snapshot` pointer exists.
@@ -76,6 +77,8 @@ struct Operation {
   // Get, get many, scan range, count: read as of this snapshot. Release snapshot: which one.
   std::shared_ptr<const ReadSnapshotId> snapshot = nullptr;
   std::shared_ptr<const TakeReadSnapshot> take = nullptr;  // take snapshot
+  // Get many, scan range, count: reads each shard by itself, and returns the `parts` of the read.
+  bool with_parts = false;
 };
 
 // A call to a shard's leader that is safe to repeat, and so needs no session. If a leader answers,
@@ -90,6 +93,12 @@ inline Operation ShardCall(ShardId shard, Method method, std::string body, Durat
           .depth = depth};
 }
 
+// One response's share of a read, which shows its shard at one instant.
+struct ReadPart {
+  ShardAtDepth shard;
+  std::optional<ReadStamp> stamp;  // none below format level 8
+};
+
 struct OperationResult {
   Errc code = Errc::kOk;
   std::string detail;
@@ -99,7 +108,11 @@ struct OperationResult {
   ScanShardsResult scan_shards;  // one request of a scan range
   WatchResult poll;              // one request of a watch
   WatchPage watch;
-  ReadManyResult many;  // get many; perhaps not of all keys
+  // Get many: a row for each key, unless `code` is an error. The row is void if the key has an
+  // error of its own. `code` is the first of those if every key has one.
+  ReadManyResult many;
+  std::map<std::size_t, Error> key_errors = {};
+  std::vector<ReadPart> parts = {};
   // Keys counted or deleted, also after a failure. Take snapshot: TakenReadSnapshot::paused_ms.
   std::uint64_t count = 0;
   std::optional<ShardId> shard;  // none: it ended before the shard was known
@@ -109,7 +122,7 @@ struct OperationResult {
   std::uint64_t attempts = 0;    // how often it was sent
   unsigned redirects = 0;        // of these, refused because another leads or the map was stale
   std::shared_ptr<const ShardRanges> ranges =
-      nullptr;                 // with kStaleMap: what has become of the shard
+      nullptr;                 // with kStaleMap or `parts`: what the shards are now
   bool others_active = false;  // of a bulk write: its node has just served another client
   RefusalCause cause = RefusalCause::kNone;                  // of the last refusal
   RecordSum sum = {};                                        // count, if it was asked for

@@ -37,7 +37,7 @@ RangeDelete::RangeDelete(OperationRunner& runner, const Operation& deletion)
   range_.keys_only = true;
   // A delete reads the row that it removes, so the batches of a page read as much as its scan.
   range_.page_time = PageTime::kEighth;
-  range_.consistency = Consistency::kLinearizable;
+  range_.consistency = Consistency::kPerShard;
 }
 
 // Every error but kOutcomeUnknown promises that nothing was applied.

@@ -28,6 +28,7 @@ RangeScan::RangeScan(OperationRunner& runner, const Operation& scan)
       range_(scan.range),
       snapshot_(scan.snapshot),
       count_only_(scan.kind == OperationKind::kCount),
+      with_parts_(scan.with_parts),
       began_(runner.executor().Now()),
       timeout_(scan.timeout),
       retry_(scan.retry) {
@@ -71,12 +72,18 @@ void RangeScan::OnEnd(OperationResult& result) {
   if (!keys_) return;
   result.count = keys_->count();
   result.sum = keys_->sum();
+  result.parts = std::move(parts_);
+  if (with_parts_) result.ranges = table().ranges();
   if (result.code == Errc::kOk) result.scan = keys_->TakeResult();
 }
 
 void RangeScan::Continue() {
   keys_->Follow(ranges());
   while (auto next = keys_->Next([this](ShardId shard) { return RouteOf(shard); })) {
+    if (with_parts_ && table().HasReached(kFormatLevel8)) {
+      next->extras->stamps->wanted = true;
+      next->depths.resize(next->shards.size());
+    }
     ShardRequestPtr part = MakeRequest(*next);
     const auto send = [&](OperationCallback done) {
       return runner().caller().Send(std::move(part), std::move(done));
@@ -126,9 +133,19 @@ void RangeScan::OnPages(const ScanShardsRequest& request, OperationResult&& resu
     return Finish(std::move(result));
   }
   NoteServers(request, result);
+  if (with_parts_) NoteParts(request, result.scan_shards);
   keys_->Hurry(HasteNow());
   const Status taken = keys_->Take(request, std::move(result.scan_shards));
   taken ? Continue() : Finish(FailedOperation(taken.error()));
+}
+
+void RangeScan::NoteParts(const ScanShardsRequest& request, const ScanShardsResult& result) {
+  const std::vector<ReadStamp>& stamps = result.totals->stamps;
+  for (std::size_t i = 0; i < std::min(result.pages.size(), request.shards.size()); ++i) {
+    if (result.pages[i].code != Errc::kOk) continue;
+    parts_.push_back({{request.shards[i].shard, request.DepthAt(i)},
+                      i < stamps.size() ? std::optional(stamps[i]) : std::nullopt});
+  }
 }
 
 // The Caller learns only about a request's first shard.

@@ -25,15 +25,18 @@ class RangeScan final : public CompositeOperation {
   std::optional<std::uint64_t> RouteOf(ShardId shard) const;
   ShardRequestPtr MakeRequest(const ScanShardsRequest& request) const;
   void OnPages(const ScanShardsRequest& request, OperationResult&& result);
+  void NoteParts(const ScanShardsRequest& request, const ScanShardsResult& result);
   void NoteServers(const ScanShardsRequest& request, const OperationResult& result);
 
   const std::shared_ptr<const KeyRange> range_;
   const std::shared_ptr<const ReadSnapshotId> snapshot_;  // may be null
   const bool count_only_;
+  const bool with_parts_;
   const Instant began_;
   const Duration timeout_;
   const RetryPolicy retry_;
   std::unique_ptr<KeyScan> keys_;  // null until it has begun
+  std::vector<ReadPart> parts_;
   OperationResult served_;         // the shards and the node that have responded
 };
 

@@ -110,22 +110,14 @@ class SnapshotOperation final : public CompositeOperation {
     if (operation_.kind == OperationKind::kTakeSnapshot) return Take();
     if (operation_.kind == OperationKind::kReleaseSnapshot) return Release();
     const std::shared_ptr<const ReadSnapshotId> snapshot = operation_.snapshot;
-    const ShardRanges& ranges = snapshot->ranges;
-    if (operation_.kind == OperationKind::kGet) {
-      const ShardId shard = ranges.Locate(operation_.key);
-      return StartLastPart(Sender(AsOf(*snapshot, shard, MakeGetRequest(std::move(operation_)))));
-    }
-    const ShardId shard = ranges.Locate(operation_.keys.front());
-    const auto elsewhere = [&](const std::string& key) { return ranges.Locate(key) != shard; };
-    if (std::ranges::any_of(operation_.keys, elsewhere)) {
-      return FinishLater({Errc::kInvalidArgument, "the keys are not of one shard"});
-    }
-    StartLastPart(Sender(AsOf(*snapshot, shard, MakeGetManyRequest(std::move(operation_)))));
+    const ShardId shard = snapshot->ranges.Locate(operation_.key);
+    StartLastPart(Sender(AsOf(*snapshot, shard, MakeGetRequest(std::move(operation_)))));
   }
 
   void Take() {
     TakeReadSnapshot take = *operation_.take;
     take.call = runner().executor().RandomWord();
+    if (!table().HasReached(kFormatLevel8)) *take.narrow = false;
     if (take.reader == kOwnNode) take.reader = runner().caller().courier().self();
     StartLastPart(Sender(
         std::make_unique<TakeRequest>(std::move(take), operation_.timeout, operation_.retry)));
@@ -169,19 +161,21 @@ Operation ReleaseSnapshotOperation(std::shared_ptr<const ReadSnapshotId> snapsho
           .snapshot = std::move(snapshot)};
 }
 
+Status CheckSnapshotKey(const ReadSnapshotId& snapshot, std::string_view key) {
+  return key.starts_with(snapshot.prefix) ? Status() : OutsideTheSnapshot(snapshot);
+}
+
 Status CheckSnapshotRead(const Operation& operation) {
   const ReadSnapshotId& snapshot = *operation.snapshot;
-  const auto inside = [&](const std::string& key) { return key.starts_with(snapshot.prefix); };
   switch (operation.kind) {
     case OperationKind::kGet:
-      return inside(operation.key) ? Status() : OutsideTheSnapshot(snapshot);
-    case OperationKind::kGetMany:
-      return std::ranges::all_of(operation.keys, inside) ? Status() : OutsideTheSnapshot(snapshot);
+      return CheckSnapshotKey(snapshot, operation.key);
     case OperationKind::kScanRange:
     case OperationKind::kCount: {
       KeyRange range = *operation.range;
       return FitToSnapshot(snapshot, range);
     }
+    case OperationKind::kGetMany:  // each of its keys fails by itself
     case OperationKind::kReleaseSnapshot:
       return {};
     default:

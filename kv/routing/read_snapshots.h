@@ -18,13 +18,14 @@ Operation ReleaseSnapshotOperation(std::shared_ptr<const ReadSnapshotId> snapsho
 
 // kInvalidArgument unless the operation is a read within the prefix of its snapshot.
 Status CheckSnapshotRead(const Operation& operation);
+Status CheckSnapshotKey(const ReadSnapshotId& snapshot, std::string_view key);
 // The same for a range. It gets the snapshot's prefix if only its bounds keep it inside.
 Status FitToSnapshot(const ReadSnapshotId& snapshot, KeyRange& range);
 
 // The read, sent to the snapshot's view of that shard.
 ShardRequestPtr AsOf(const ReadSnapshotId& snapshot, ShardId shard, ShardRequestPtr read);
 
-// For a take, a release, and a get of one or many keys with a snapshot.
+// For a take, a release, and a get with a snapshot.
 std::shared_ptr<CompositeOperation> MakeSnapshotOperation(OperationRunner& runner,
                                                           Operation&& operation);
 

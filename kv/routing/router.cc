@@ -6,8 +6,10 @@
 #include "kv/api/display_detail.h"
 #include "kv/api/limits.h"
 #include "kv/routing/bulk_queue.h"
+#include "kv/routing/consistent_read.h"
 #include "kv/routing/idempotency.h"
 #include "kv/routing/keyed_batch.h"
+#include "kv/routing/keys_read.h"
 #include "kv/routing/merged_writes.h"
 #include "kv/routing/range_delete.h"
 #include "kv/routing/range_scan.h"
@@ -35,8 +37,6 @@ Status CheckOperation(const Operation& operation) {
       return CheckLimits(*operation.take);
     case OperationKind::kGet:
       return CheckKey(operation.key);
-    case OperationKind::kGetMany:
-      return CheckReadKeys(operation.keys);
     case OperationKind::kScan:
       return CheckLimits(operation.scan);
     case OperationKind::kDeleteRange:
@@ -47,6 +47,7 @@ Status CheckOperation(const Operation& operation) {
     case OperationKind::kCount:
     case OperationKind::kScanRange:
       return CheckLimits(*operation.range);
+    case OperationKind::kGetMany:  // each of its keys fails by itself
     case OperationKind::kWatch:
     case OperationKind::kShardCall:
     case OperationKind::kReleaseSnapshot:
@@ -85,6 +86,9 @@ class Router::Runner final : public OperationRunner {
     if (const Status valid = CheckOperation(operation); !valid) {
       return caller_->Reject(valid.error(), std::move(done));
     }
+    if (operation.kind == OperationKind::kGetMany && operation.keys.empty()) {
+      return caller_->Reject(Errc::kOk, std::move(done));
+    }
     if (operation.kind == OperationKind::kBatch) {
       if (operation.ops.empty()) return caller_->Reject(Errc::kOk, std::move(done));  // all is done
       const Status valid = MergeAndCheckBatch(operation.ops, done);
@@ -110,8 +114,6 @@ class Router::Runner final : public OperationRunner {
     switch (operation.kind) {
       case OperationKind::kGet:
         return operation.snapshot ? of_snapshot() : send(MakeGetRequest(std::move(operation)));
-      case OperationKind::kGetMany:
-        return operation.snapshot ? of_snapshot() : send(MakeGetManyRequest(std::move(operation)));
       case OperationKind::kTakeSnapshot:
         if (operation.renews) done = Renewing(*operation.take, std::move(done));
         return of_snapshot();
@@ -127,9 +129,12 @@ class Router::Runner final : public OperationRunner {
         return Run(std::make_shared<KeyedBatch>(*this, std::move(operation), *once),
                    std::move(done), bytes);
       }
+      case OperationKind::kGetMany:
       case OperationKind::kScanRange:
-      case OperationKind::kCount:
-        return Run(std::make_shared<RangeScan>(*this, operation), std::move(done));
+      case OperationKind::kCount: {
+        const std::size_t bytes = operation.keys.empty() ? 0 : SizeOf(operation);
+        return Run(MakeRead(std::move(operation)), std::move(done), bytes);
+      }
       case OperationKind::kDeleteRange:
         return Run(std::make_shared<RangeDelete>(*this, operation), std::move(done));
       case OperationKind::kWatch:
@@ -168,6 +173,14 @@ class Router::Runner final : public OperationRunner {
   }
 
  private:
+  std::shared_ptr<CompositeOperation> MakeRead(Operation&& read) {
+    if (ConsistentRead::IsNeeded(read)) {
+      return std::make_shared<ConsistentRead>(*this, std::move(read));
+    }
+    if (read.range) return std::make_shared<RangeScan>(*this, read);
+    return std::make_shared<KeysRead>(*this, std::move(read));
+  }
+
   OperationCallback Renewing(const TakeReadSnapshot& take, OperationCallback done) {
     const milliseconds ttl(take.ttl_ms);
     return [this, ttl, done = std::move(done)](OperationResult&& taken) {

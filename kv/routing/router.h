@@ -1,7 +1,8 @@
 // The entry to the routing layer, for the client library and for a node's own HTTP and embedded
 // clients. It checks an operation and hands it to the class that carries it out:
 //
-//   RangeScan   RangeDelete   KeyedBatch   BulkQueue   WatchHub   read snapshots
+//   ConsistentRead: makes one instant of a RangeScan or a KeysRead
+//   RangeScan   KeysRead   RangeDelete   KeyedBatch   BulkQueue   WatchHub   read snapshots
 //   Caller: one request to one shard, exactly once
 //   RoutingTable: the shard map and the leaders
 //

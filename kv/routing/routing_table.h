@@ -35,6 +35,10 @@ class RoutingTable {
   const std::shared_ptr<const ShardMap>& map() const { return map_; }
   const std::shared_ptr<const ShardRanges>& ranges() const { return ranges_; }
   MapFetcher& fetcher() { return *fetcher_; }
+  // Whether all nodes are known to understand the requests of that level.
+  bool HasReached(FormatLevel level) const {
+    return courier_.format_level() >= level || fetcher_->format_level() >= level;
+  }
 
   // Ignores an older map, and one of another cluster.
   void OfferMap(std::shared_ptr<const ShardMap> map);

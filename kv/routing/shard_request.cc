@@ -6,6 +6,7 @@
 #include "kv/api/bulk.h"
 #include "kv/api/display_detail.h"
 #include "kv/api/limits.h"
+#include "kv/api/read_bound.h"
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/routing/idempotency.h"
@@ -49,7 +50,7 @@ Destination NamedShard(RoutingTable& table, ShardId shard, std::optional<Depth> 
 class GetRequest final : public ShardRequest {
  public:
   explicit GetRequest(Operation&& get)
-      : ShardRequest(DeliveryOf(get)), read_{std::move(get.key), get.consistency} {}
+      : ShardRequest(DeliveryOf(get)), read_{std::move(get.key), AtOneShard(get.consistency)} {}
 
   Destination Locate(RoutingTable& table) override { return {table.ranges()->Locate(read_.key)}; }
   void Encode(const SessionRef& /*session*/, RpcRequest& attempt) const override {
@@ -63,36 +64,6 @@ class GetRequest final : public ShardRequest {
 
  private:
   const ReadRequest read_;
-};
-
-class GetManyRequest final : public ShardRequest {
- public:
-  explicit GetManyRequest(Operation&& get)
-      : ShardRequest(DeliveryOf(get)),
-        root_(get.shard),
-        read_{std::move(get.keys), get.consistency} {
-    DECREE_CHECK(!read_.keys.empty());
-  }
-
-  Destination Locate(RoutingTable& table) override {
-    const ShardRanges& ranges = *table.ranges();
-    if (ranges.splits() == 0) return {root_};
-    const ShardId shard = ranges.Locate(read_.keys.front());
-    const auto elsewhere = [&](const std::string& key) { return ranges.Locate(key) != shard; };
-    return {.shard = shard, .has_split = std::ranges::any_of(read_.keys, elsewhere)};
-  }
-  void Encode(const SessionRef& /*session*/, RpcRequest& attempt) const override {
-    attempt.method = Method::kReadMany;
-    attempt.body = decree::Encode(read_);
-  }
-  bool Decode(const std::string& body, OperationResult& result) const override {
-    return DecodeBody(body, result.many);
-  }
-  bool OnlyReadsRows() const override { return true; }
-
- private:
-  const ShardId root_;
-  const ReadManyRequest read_;
 };
 
 // A request whose shard and body are given. Its response goes into that field of the result.
@@ -116,7 +87,8 @@ class EncodedRequest final : public ShardRequest {
     return DecodeBody(body, result.*kField);
   }
   bool OnlyReadsRows() const override {
-    return TraitsOf(method_).load == MethodTraits::Load::kScan;
+    const MethodTraits::Load load = TraitsOf(method_).load;
+    return load == MethodTraits::Load::kScan || method_ == Method::kReadMany;
   }
 
  private:
@@ -267,8 +239,12 @@ ShardRequestPtr MakeGetRequest(Operation&& get) {
   return std::make_unique<GetRequest>(std::move(get));
 }
 
-ShardRequestPtr MakeGetManyRequest(Operation&& get_many) {
-  return std::make_unique<GetManyRequest>(std::move(get_many));
+ShardRequestPtr MakeReadManyRequest(ShardAtDepth shard, const ReadManyRequest& read,
+                                    Duration timeout, RetryPolicy retry) {
+  std::string body = Encode(read);
+  const Delivery delivery{ReadMode(read.consistency), timeout, retry, body.size()};
+  return std::make_unique<EncodedRequest<&OperationResult::many>>(
+      delivery, shard.id, shard.depth, Method::kReadMany, std::move(body));
 }
 
 ShardRequestPtr MakeScanRequest(Operation&& scan) {

@@ -64,7 +64,8 @@ std::size_t SizeOf(const Operation& operation);
 
 // The operations passed to these must be within the limits (kv/api/limits.h).
 ShardRequestPtr MakeGetRequest(Operation&& get);
-ShardRequestPtr MakeGetManyRequest(Operation&& get_many);
+ShardRequestPtr MakeReadManyRequest(ShardAtDepth shard, const ReadManyRequest& read,
+                                    Duration timeout, RetryPolicy retry);
 ShardRequestPtr MakeScanRequest(Operation&& scan);
 ShardRequestPtr MakeShardCallRequest(Operation&& call);
 // A put, delete, claim, mark or skip.

@@ -7,6 +7,7 @@
 #include "kv/api/bulk.h"
 #include "kv/api/limits.h"
 #include "kv/api/payload.h"
+#include "kv/api/request_hash.h"
 #include "kv/api/shard_ranges.h"
 #include "kv/api/split.h"
 #include "kv/base/bug.h"
@@ -219,7 +220,8 @@ Result<CommandResult> KvApply::RunOnce(const CommandView& command, AppliedSlot* 
     return sessions_.Open(session.client, Now(), rows_);
   }
   if (session.client == 0) return Execute(command, applied);
-  Result<std::optional<CommandResult>> known = sessions_.Admit(session, Now(), rows_);
+  const std::uint64_t hash = rules_.compares_repeats ? RequestHashOf(command) : 0;
+  Result<std::optional<CommandResult>> known = sessions_.Admit(session, Now(), rows_, hash);
   if (!known) return known.error();
   const bool expired = *known && (*known)->code == Errc::kSessionExpired;
   if (DECREE_BUG(SESSION_CHECK_AT_PROPOSE) && *known && !expired) return Execute(command, applied);
@@ -227,7 +229,7 @@ Result<CommandResult> KvApply::RunOnce(const CommandView& command, AppliedSlot* 
   if (*known) return std::move(**known);
   Result<CommandResult> result = Execute(command, applied);
   if (!result || txn::IsTransient(*result)) return result;
-  if (const Status kept = sessions_.Remember(session, *result, Now(), rows_); !kept)
+  if (const Status kept = sessions_.Remember(session, *result, Now(), rows_, hash); !kept)
     return kept.error();
   return result;
 }
@@ -364,6 +366,7 @@ BatchOpResult KvApply::Put(std::string_view key, std::string_view value, WallMs 
   ++facts_.keys;
   facts_.data_bytes += key.size() + value.size();
   result.expires_at_ms = ToWallTime(result.expires_at_ms, facts_.clock_offset_ms);
+  tables_.changes.Add(result.version, key, result.created);
   RecordEvent(result.version, KeyEventKind::kPut, key, value, {result.expires_at_ms});
   return result;
 }
@@ -379,6 +382,7 @@ BatchOpResult KvApply::Delete(std::string_view key, const Current& current) {
   if (!current.live) return result;  // it had expired: its absence is no news
   result.version = ++facts_.last_version;
   result.created = true;
+  tables_.changes.Add(result.version, key, true);
   RecordEvent(result.version, KeyEventKind::kDelete, key, {}, {});
   return result;
 }
@@ -393,7 +397,8 @@ void KvApply::Forget(std::string_view key, const Current& current) {
 
 // An expiry is a delete: it takes a version of its own, whether or not anybody watches.
 void KvApply::Expired(std::string_view key) {
-  RecordEvent(++facts_.last_version, KeyEventKind::kDelete, key, {}, {.expired = true});
+  tables_.changes.Add(++facts_.last_version, key, true);
+  RecordEvent(facts_.last_version, KeyEventKind::kDelete, key, {}, {.expired = true});
 }
 
 void KvApply::RecordEvent(std::uint64_t version, KeyEventKind kind, std::string_view key,

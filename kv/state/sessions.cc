@@ -30,6 +30,30 @@ Result<std::string> ReadResultRow(std::uint64_t client, std::uint64_t sequence,
   return std::move(**row);
 }
 
+// Begins a result row that has a request hash. No CommandResult begins with it.
+constexpr std::uint64_t kHashedResultMark = 127;
+static_assert(static_cast<std::uint64_t>(kMaxErrc) < kHashedResultMark);
+
+struct HashedResult {
+  std::uint64_t mark = kHashedResultMark;
+  std::uint64_t request_hash = 0;
+  CommandResult result;
+  DECREE_FIELDS(mark, request_hash, result)
+};
+
+std::string EncodeResultRow(const CommandResult& result, std::uint64_t request_hash) {
+  std::string row = request_hash == 0 ? "" : Encode(std::pair(kHashedResultMark, request_hash));
+  AppendEncoded(row, result);
+  return row;
+}
+
+Result<HashedResult> DecodeResultRow(std::string_view row) {
+  if (row.starts_with(static_cast<char>(kHashedResultMark))) return Decode<HashedResult>(row);
+  Result<CommandResult> result = Decode<CommandResult>(row);
+  if (!result) return result.error();
+  return HashedResult{.result = *std::move(result)};
+}
+
 }  // namespace
 
 Status SessionTable::Load(const RowView& view) {
@@ -160,7 +184,8 @@ CommandResult SessionTable::Refusal(const SessionRef& session, ApplyMoment momen
 }
 
 Result<std::optional<CommandResult>> SessionTable::Admit(const SessionRef& session,
-                                                         ApplyMoment moment, RowWriter& rows) {
+                                                         ApplyMoment moment, RowWriter& rows,
+                                                         std::uint64_t request_hash) {
   auto at = sessions_.find(session.client);
   if (at == sessions_.end()) {
     if (const Status added = RestoreOrOpen(session, moment, rows); !added) return added.error();
@@ -185,16 +210,20 @@ Result<std::optional<CommandResult>> SessionTable::Admit(const SessionRef& sessi
   }
   const Result<std::string> row = ReadResultRow(session.client, session.sequence, rows);
   if (!row) return row.error();
-  Result<CommandResult> result = Decode<CommandResult>(*row);
-  if (!result) return result.error();
-  return std::optional(std::move(*result));
+  Result<HashedResult> first = DecodeResultRow(*row);
+  if (!first) return first.error();
+  if (request_hash != 0 && first->request_hash != 0 && request_hash != first->request_hash &&
+      !DECREE_BUG(REUSED_SEQUENCE_ANSWERED)) {
+    return FailedResult(Errc::kImpossible, "the sequence number was used for another request");
+  }
+  return std::optional(std::move(first->result));
 }
 
 Status SessionTable::Remember(const SessionRef& session, const CommandResult& result,
-                              ApplyMoment moment, RowWriter& rows) {
+                              ApplyMoment moment, RowWriter& rows, std::uint64_t request_hash) {
   const auto at = sessions_.find(session.client);
   DECREE_CHECK(at != sessions_.end());
-  std::string row = Encode(result);
+  std::string row = EncodeResultRow(result, request_hash);
   const std::uint64_t bytes = kResultBytes + row.size();
   AddResult(at, session.sequence, std::move(row), rows);
   if (at->second.results.size() > limits_.results) {

@@ -70,13 +70,14 @@ class SessionTable {
   // kOpenSession: opening an open one is fine and counts as use.
   Result<CommandResult> Open(std::uint64_t client, ApplyMoment moment, RowWriter& rows);
   // What becomes of a command: a result means "answer this, do not execute"; none means "execute,
-  // then Remember". Drops results that the client acknowledged.
+  // then Remember". Drops results that the client acknowledged. A repeat is kImpossible if its
+  // hash differs from the one that was remembered, unless either is 0.
   Result<std::optional<CommandResult>> Admit(const SessionRef& session, ApplyMoment moment,
-                                             RowWriter& rows);
+                                             RowWriter& rows, std::uint64_t request_hash = 0);
   // Keeps the result of a command that Admit let through. Evicts least recently used sessions over
   // the limits.
   Status Remember(const SessionRef& session, const CommandResult& result, ApplyMoment moment,
-                  RowWriter& rows);
+                  RowWriter& rows, std::uint64_t request_hash = 0);
   // The keys of the rows that Admit would probably read to bring a session into memory.
   std::vector<std::string> RowsToAdmit(const SessionRef& session) const;
   // Ends sessions that were idle too long, a bounded number of them: the rest count as unknown

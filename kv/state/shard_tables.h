@@ -5,6 +5,7 @@
 
 #include "kv/state/history.h"
 #include "kv/state/idempotency.h"
+#include "kv/state/recent_changes.h"
 #include "kv/state/sessions.h"
 #include "kv/state/shard_quotas.h"
 #include "kv/state/state_machine.h"
@@ -19,6 +20,7 @@ struct ShardTables {
   SessionTable sessions{session_limits, answers};
   History history{history_limits};
   ShardQuotas quotas = {};
+  RecentChanges changes = {};
 
   // Call whenever the time, the range or the limits in the facts have changed.
   void UpdateQuotas(const MachineFacts& facts) {
@@ -28,6 +30,7 @@ struct ShardTables {
     answers.SetLimit(quotas.answer_bytes.total(),
                      upgrade::AdmitsDuringPurge(facts.limits.has_value()));
     history.SetLimits(quotas.history_bytes.total(), quotas.prefixes.total());
+    changes.SetLimit(quotas.scale * RecentChanges::kBytes);
   }
   QuotaUsage Usage(WallMs now) const {
     return {answers.bytes(), sessions.count(), sessions.bytes(), history.facts().bytes,

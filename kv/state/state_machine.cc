@@ -115,6 +115,7 @@ Status KvMachine::Impl::Load() {
   tables.UpdateQuotas(facts);
   if (DECREE_BUG(COMPACTION_FORGOTTEN)) compacted_depth = facts.split.range.depth;
   heads.Reset(facts.applied);
+  tables.changes.Reset(facts.last_version);
   key_expiry.Set(*expiry);
   behind = false;
   UpdateNextExpiry();
@@ -339,7 +340,10 @@ Status KvMachine::SetCompactedDepth(Depth depth) {
   return written;
 }
 
-void KvMachine::Rest() { impl_->heads.Rest(impl_->facts.applied); }
+void KvMachine::Rest() {
+  impl_->heads.Rest(impl_->facts.applied);
+  impl_->tables.changes.Reset(impl_->facts.last_version);
+}
 
 const MachineFacts& KvMachine::facts() const { return impl_->facts; }
 
@@ -347,6 +351,13 @@ const txn::ShardState& KvMachine::transactions() const { return impl_->transacti
 
 Result<ReadResult> KvMachine::Read(const ReadRequest& request, ReadMode mode) const {
   return ToReadResult(impl_->engine.GetCached(DataKey(request.key), mode), impl_->facts.time());
+}
+
+// An expired key is hidden at once, but gets its version only when it is purged.
+bool KvMachine::MayHaveChanged(const txn::ScanRange& range, const StampedRead& read) const {
+  const WallMs now = facts().time_ms;
+  if (read.stamp.time_ms < now && HasExpiredKeys(now)) return true;
+  return impl_->tables.changes.MayHaveChanged(range, read);
 }
 
 WallMs KvMachine::FirstExpiry() const { return impl_->key_expiry.value(); }

@@ -21,6 +21,7 @@
 #include "consensus/output.h"
 #include "kv/api/command.h"
 #include "kv/api/payload.h"
+#include "kv/api/read_stamp.h"
 #include "kv/base/shard_range.h"
 #include "kv/engine/engine.h"
 #include "kv/state/foreign_rows.h"
@@ -167,6 +168,8 @@ class KvMachine : public StateMachine {
 
   // Reads see everything applied. kNotFound for absent and expired keys.
   Result<ReadResult> Read(const ReadRequest& request, ReadMode mode = ReadMode::kBlocking) const;
+  // False only if that read of the range would find the same again. It ignores locks.
+  bool MayHaveChanged(const txn::ScanRange& range, const StampedRead& read) const;
   WallMs FirstExpiry() const;  // at or before that of any key; kNoExpiry if none has a TTL
   // For those who watch the shard. What it answers is whole only while history() says that the
   // shard is watched. Adds the size of the events that it passed to `read_bytes`. `closed_ms` is

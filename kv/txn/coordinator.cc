@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "kv/api/limits.h"
+#include "kv/api/request_hash.h"
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
@@ -79,6 +80,7 @@ Coordinator::Coordinator(Command batch, const ShardRanges& ranges,
     : roots_(ranges.roots()),
       ops_(batch.ops.size()),
       session_(batch.session),
+      request_hash_(RequestHashOf(ViewOf(batch))),
       once_(batch.once),
       keep_ms_(options.keep_ms) {
   if (options.first_value_limit) value_limits_ = FirstLimits(batch.ops, *options.first_value_limit);
@@ -341,6 +343,7 @@ Output Coordinator::OnPrepared(std::vector<Answer>& answers) {
   if (evaluated) decide.positions = parts_.back().positions;
   Command command = StepCommand(decide, evaluated ? parts_.back().ops : std::vector<BatchOp>());
   if (!DECREE_BUG(DECISION_WITHOUT_SESSION)) command.session = session_;
+  command.condition.version = request_hash_;
   command.once = once_;
   phase_ = Phase::kDecide;
   return {.round = {{Call::Kind::kDecide, home(), Encode(command), home_depth()}}};

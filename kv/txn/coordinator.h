@@ -119,6 +119,7 @@ class Coordinator {
   std::uint32_t roots_;
   std::size_t ops_ = 0;
   SessionRef session_;
+  std::uint64_t request_hash_;
   std::optional<OnceToken> once_;
   std::uint64_t keep_ms_;
 

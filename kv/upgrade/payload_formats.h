@@ -12,5 +12,7 @@ inline constexpr std::uint8_t kHashedPayloadFormat = 5;     // level 3: as 4, wi
 inline constexpr std::uint8_t kRootDepthPayloadFormat = 6;  // level 4: as 5, with `root_depth`
 inline constexpr std::uint8_t kLevel5PayloadFormat = 7;     // as 5 or 6, with `level_5`, `ranges`
 inline constexpr std::uint8_t kLevel6PayloadFormat = 8;     // as 7, with `level_6`
+inline constexpr std::uint8_t kLevel8PayloadFormat = 9;     // as 8, with `level_8`
+inline constexpr std::uint8_t kNewestPayloadFormat = kLevel8PayloadFormat;
 
 }  // namespace decree

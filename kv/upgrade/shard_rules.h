@@ -1,7 +1,8 @@
 // How a shard applies slots that older releases wrote. Replicas replay different stretches of an
 // old log and must end with the same rows, so none of these rules may ever change (F4).
 //
-// Every rule is true for what this release writes. tests/cluster/test_94_recordings.py compares
+// Every rule is true for what this release writes at its own level.
+// tests/cluster/test_94_recordings.py compares
 // the replay of old logs with that of the releases that wrote them.
 #pragma once
 
@@ -18,6 +19,7 @@ struct SlotRules {
   bool begins_apply_hash = false;        // unless the shard has one; kv/state/apply_hash.h
   bool opens_implicit_sessions = false;  // kv/api/implicit_session.h
   bool spills_sessions = false;          // otherwise an evicted session ends
+  bool compares_repeats = false;         // kv/api/request_hash.h
 };
 
 inline SlotRules RulesOfSlot(std::uint8_t payload_format) {
@@ -29,6 +31,7 @@ inline SlotRules RulesOfSlot(std::uint8_t payload_format) {
           (payload_format == kLevel5PayloadFormat && !DECREE_BUG(OLD_SLOT_OPENS_NO_SESSION)),
       .spills_sessions =
           payload_format >= kLevel6PayloadFormat || DECREE_BUG(OLD_SLOT_SPILLS_SESSIONS),
+      .compares_repeats = payload_format >= kLevel8PayloadFormat,
   };
 }
 

@@ -48,9 +48,10 @@ Result<Options> CopyOptions(const Options* given, std::size_t first_size, std::u
 }
 
 ReadOptions ToReadOptions(std::uint32_t timeout_ms, std::uint32_t flags) {
-  const bool stale = (flags & DECREE_STALE) != 0;
-  return {.timeout = std::chrono::milliseconds(timeout_ms),
-          .consistency = stale ? Consistency::kStale : Consistency::kLinearizable};
+  ReadOptions options{.timeout = std::chrono::milliseconds(timeout_ms)};
+  if ((flags & DECREE_PER_SHARD) != 0) options.consistency = Consistency::kPerShard;
+  if ((flags & DECREE_STALE) != 0) options.consistency = Consistency::kStale;
+  return options;
 }
 
 }  // namespace
@@ -89,8 +90,8 @@ Status CheckStructSize(std::size_t size, std::size_t first_size, std::size_t own
 }
 
 Result<ReadOptions> ToOptions(const decree_read_options_t* given) {
-  const auto from =
-      CopyOptions(given, offsetof(decree_read_options_t, flags) + sizeof(uint32_t), DECREE_STALE);
+  const auto from = CopyOptions(given, offsetof(decree_read_options_t, flags) + sizeof(uint32_t),
+                                DECREE_STALE | DECREE_PER_SHARD);
   if (!from) return from.error();
   return ToReadOptions(from->timeout_ms, from->flags);
 }
@@ -115,8 +116,9 @@ Result<WriteOptions> ToOptions(const decree_write_options_t* given) {
 }
 
 Result<ScanOptions> ToOptions(const decree_scan_options_t* given) {
-  const auto from = CopyOptions(given, offsetof(decree_scan_options_t, page_rows) + sizeof(size_t),
-                                DECREE_REVERSE | DECREE_KEYS_ONLY | DECREE_STALE);
+  const auto from =
+      CopyOptions(given, offsetof(decree_scan_options_t, page_rows) + sizeof(size_t),
+                  DECREE_REVERSE | DECREE_KEYS_ONLY | DECREE_STALE | DECREE_PER_SHARD);
   if (!from) return from.error();
   const auto prefix = ToKey(from->prefix, from->prefix_size, "prefix");
   if (!prefix) return prefix.error();

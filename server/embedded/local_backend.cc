@@ -94,14 +94,14 @@ LocalBackend::LocalBackend(std::shared_ptr<NodeGate> gate,
 // The worker that holds the key's shard, as soon as the number of shards is known.
 std::size_t LocalBackend::WorkerOf(const Operation& operation) const {
   const std::uint32_t shards = gate_->shards.load(std::memory_order_relaxed);
-  const bool named = operation.kind == OperationKind::kScan ||
-                     operation.kind == OperationKind::kGetMany ||
-                     operation.kind == OperationKind::kShardCall;
+  const bool named =
+      operation.kind == OperationKind::kScan || operation.kind == OperationKind::kShardCall;
   if (operation.kind == OperationKind::kWatch) return calls_.size() - 1;  // all share one hub
   if (named) return operation.shard.value % calls_.size();
   if (shards == 0 || calls_.size() == 1) return 0;
   const bool batch = operation.kind == OperationKind::kBatch && !operation.ops.empty();
-  const std::string& key = batch ? operation.ops.front().key : operation.key;
+  const std::string& single = operation.keys.empty() ? operation.key : operation.keys.front();
+  const std::string& key = batch ? operation.ops.front().key : single;
   const auto ranges = gate_->ranges.Get();
   return (ranges ? ranges->Locate(key) : ShardOf(key, shards)).value % calls_.size();
 }

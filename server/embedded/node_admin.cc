@@ -138,7 +138,8 @@ Result<ClusterStatus> ReadClusterStatus(const Client& client) {
 // A linearizable scan needs the leader of every shard. This prefix lets it read at most one row.
 Status WaitForLeaders(const Client& client, std::chrono::milliseconds timeout) {
   return PollUntil(timeout, [&](std::chrono::milliseconds left) -> Status {
-    const auto page = client.Scan({.prefix = std::string(kMaxKeyBytes, '\xFF'), .read = {left}});
+    const auto page = client.Scan(
+        {.prefix = std::string(kMaxKeyBytes, '\xFF'), .read = {left, Consistency::kPerShard}});
     if (page) return {};
     if (!MayPass(page.error())) return page.error();
     return Error(Errc::kUnavailable,

@@ -115,7 +115,7 @@ std::uint64_t NodeCore::Operate(std::size_t worker, Operation&& operation, Opera
 
 std::optional<OperationResult> NodeCore::TryRead(std::size_t worker, const Operation& operation) {
   const bool is_get = operation.kind == OperationKind::kGet && !operation.snapshot;
-  if (!is_get || operation.consistency != Consistency::kLinearizable) return std::nullopt;
+  if (!is_get || operation.consistency == Consistency::kStale) return std::nullopt;
   return impl_->workers[worker]->requests().TryRead(operation.key);
 }
 

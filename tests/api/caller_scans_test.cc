@@ -41,6 +41,7 @@ class CallerScansTest : public CallerTest {
 
   OperationResult Scan(KeyRange range = {}) {
     courier_.calls.clear();
+    if (range.consistency != Consistency::kStale) range.consistency = Consistency::kPerShard;
     return Do(ToOperation(std::move(range), 2s));
   }
 
@@ -82,7 +83,7 @@ TEST_F(CallerScansTest, CancellingOrClosingEndsItsRequests) {
   Scan();
   courier_.on_call = nullptr;
   const auto cancelled = Start(ToOperation({}, 2s));
-  EXPECT_EQ(caller_->under_way(), 4u);
+  EXPECT_EQ(caller_->under_way(), 5u) << "three requests, the scan and its confirmation";
   caller_->Cancel(last_id_);
   EXPECT_EQ(cancelled->value().code, Errc::kCancelled);
   EXPECT_EQ(caller_->under_way(), 0u);
@@ -115,7 +116,8 @@ TEST_F(CallerScansTest, TheTimeoutOfACountAppliesToEachRequest) {
     response.body = Encode(ScanShardsResult{{page}});
     return response;
   };
-  const OperationResult result = Do(ToOperation({}, 300ms, OperationKind::kCount));
+  const OperationResult result =
+      Do(ToOperation({.consistency = Consistency::kPerShard}, 300ms, OperationKind::kCount));
   EXPECT_EQ(result.code, Errc::kOk) << result.detail;
   EXPECT_EQ(result.count, 45u);
 }

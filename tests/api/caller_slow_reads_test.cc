@@ -128,7 +128,7 @@ TEST_F(CallerSlowReadsTest, SlowPagesAreShortAndLeaveNoGap) {
   ServeSlowly(130ms);
   for (const bool reverse : {false, true}) {
     std::vector<std::string> keys;
-    KeyRange range{.keys_only = true, .reverse = reverse};
+    KeyRange range{.keys_only = true, .consistency = Consistency::kPerShard, .reverse = reverse};
     for (bool complete = false; !complete;) {
       const OperationResult page = Do(ToOperation(range, 2s));
       ASSERT_EQ(page.code, Errc::kOk) << page.detail;
@@ -144,14 +144,16 @@ TEST_F(CallerSlowReadsTest, SlowPagesAreShortAndLeaveNoGap) {
 
 TEST_F(CallerSlowReadsTest, APageThatTakesLessThanHalfOfItsTimeoutIsWhole) {
   ServeSlowly(8ms);
-  const OperationResult page = Do(ToOperation({.keys_only = true}, 2s));
+  const OperationResult page =
+      Do(ToOperation({.keys_only = true, .consistency = Consistency::kPerShard}, 2s));
   EXPECT_EQ(page.scan.rows.size(), std::size_t{kListedKeys});
   EXPECT_TRUE(page.scan.complete);
 }
 
 TEST_F(CallerSlowReadsTest, APageWithoutATimeLimitOutlastsItsTimeout) {
   ServeSlowly(20ms);
-  const OperationResult page = Do(ToOperation({.page_time = PageTime::kUnlimited}, 100ms));
+  const OperationResult page = Do(ToOperation(
+      {.consistency = Consistency::kPerShard, .page_time = PageTime::kUnlimited}, 100ms));
   EXPECT_EQ(page.scan.rows.size(), std::size_t{kListedKeys});
   EXPECT_TRUE(page.scan.complete);
 }

@@ -67,7 +67,7 @@ TEST_F(InitialValuesTest, ComeInPagesAndOnlySyncedHasACursor) {
   Begin({.text = "", .initial = true});
   Answer(At(10));
   EXPECT_EQ(watch_->cursor(), kExpiredCursor);
-  EXPECT_EQ(Scan({{"a", "3", 3}}, false).consistency, Consistency::kLinearizable);
+  EXPECT_EQ(Scan({{"a", "3", 3}}, false).consistency, Consistency::kPerShard);
   EXPECT_EQ(Items(), "+a3 ");
   EXPECT_EQ(watch_->cursor(), kExpiredCursor);
   EXPECT_EQ(Scan({{"b", "4", 4}}, true).after, "a");

@@ -118,7 +118,7 @@ std::string RandomBytesOf(Random& random) {
   T value{};
   Randomize(random, value);
   if constexpr (std::is_same_v<T, ScanShardsRequest>) {
-    if (value.depths.empty()) value.with_sum = {};  // it needs them
+    if (value.depths.empty()) value.extras = {};  // it needs them
   } else if constexpr (std::is_same_v<T, RpcRequest>) {
     if (*value.depth == 0) value.view = {};  // likewise
   }
@@ -185,6 +185,7 @@ TYPED_TEST(MessagesTest, EveryTruncationIsRefused) {
   const std::string bytes = RandomBytesOf<TypeParam>(random);
   std::size_t released_size = bytes.size();  // without a TrailingVector it is a whole message too
   std::size_t later_size = bytes.size();     // with only the first of two trailing fields
+  std::size_t unstamped_size = bytes.size();
   if constexpr (std::is_same_v<TypeParam, CommandResult>) {
     released_size -= Encode(Decode<CommandResult>(bytes).value().values).size();
   } else if constexpr (std::is_same_v<TypeParam, RpcRequest>) {
@@ -193,15 +194,22 @@ TYPED_TEST(MessagesTest, EveryTruncationIsRefused) {
     released_size = later_size - Encode(request.depth).size();
   } else if constexpr (std::is_same_v<TypeParam, ScanShardsRequest>) {
     const auto request = Decode<ScanShardsRequest>(bytes).value();
-    later_size -= Encode(request.with_sum).size();
+    unstamped_size -= Encode(request.extras->stamps).size();
+    later_size -= Encode(request.extras).size();
     released_size = later_size - Encode(request.depths).size();
   } else if constexpr (std::is_same_v<TypeParam, ScanShardsResult>) {
-    released_size -= Encode(Decode<ScanShardsResult>(bytes).value().sum).size();
+    const auto result = Decode<ScanShardsResult>(bytes).value();
+    unstamped_size -= Encode(result.totals->stamps).size();
+    released_size -= Encode(result.totals).size();
+  } else if constexpr (std::is_same_v<TypeParam, ReadManyRequest>) {
+    unstamped_size -= Encode(Decode<ReadManyRequest>(bytes).value().with_stamp).size();
+  } else if constexpr (std::is_same_v<TypeParam, ReadManyResult>) {
+    unstamped_size -= Encode(Decode<ReadManyResult>(bytes).value().stamp).size();
   } else if constexpr (std::is_same_v<TypeParam, node::SnapshotOpen>) {
     released_size -= Encode(Decode<node::SnapshotOpen>(bytes).value().child).size();
   }
   for (std::size_t size = 0; size < bytes.size(); ++size) {
-    if (size == released_size || size == later_size) continue;
+    if (size == released_size || size == later_size || size == unstamped_size) continue;
     ASSERT_FALSE(Decode<TypeParam>(std::string_view(bytes).substr(0, size))) << size;
   }
 }

@@ -56,7 +56,7 @@ TEST(PayloadTest, WhatIsNoBatchIsNoneButAnotherFormatIsAnError) {
     EXPECT_EQ(viewed.batch(), nullptr) << size;
   }
   EXPECT_FALSE(*DecodePayload(payload + "x"));
-  for (const int format : {0, kLevel6PayloadFormat + 1, 255}) {
+  for (const int format : {0, kNewestPayloadFormat + 1, 255}) {
     std::string other = payload;
     other.front() = static_cast<char>(format);
     const auto refused = DecodePayload(other);

@@ -106,7 +106,7 @@ TEST_F(RetryTest, AReadOfManyKeysIsOneRequestAndIsRepeatedAsAny) {
   EXPECT_EQ(courier_.calls[2].request.shard, many.shard);
   courier_.on_call = nullptr;
   EXPECT_EQ(Do(many).code, Errc::kUnavailable) << "it changes nothing: no outcome is unknown";
-  many.keys.clear();
+  many.keys = {""};
   EXPECT_EQ(Do(many).code, Errc::kInvalidArgument);
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "kv/api/read_many.h"
+#include "kv/api/read_snapshot.h"
 #include "kv/api/scan_shards.h"
 
 namespace decree::test {
@@ -31,8 +32,16 @@ bool FakeStore::Swallow(bool wanted) {
 
 void FakeStore::Handle(const RpcRequest& request, const FakeServer::Respond& respond) {
   switch (request.method) {
-    case Method::kGetMap:
-      return respond(FakeServer::Ok(Encode(Map())));
+    case Method::kGetMap: {
+      RpcResponse map = FakeServer::Ok(Encode(Map()));
+      map.info->format_level = kNewestFormatLevel;
+      return respond(map);
+    }
+    case Method::kTakeReadSnapshot: {  // reads ignore it
+      const ReadSnapshotId id{1, Decode<TakeReadSnapshot>(request.body)->prefix,
+                              ShardRanges(kShards), std::vector(kShards, NodeId{1})};
+      return respond(FakeServer::Ok(Encode(TakenReadSnapshot{.id = id.ToText()})));
+    }
     case Method::kAdmin:
       return Admin(request, respond);
     case Method::kRead:
@@ -87,6 +96,7 @@ void FakeStore::ReadMany(const RpcRequest& request, const FakeServer::Respond& r
   if (Swallow(swallow_reads)) return;
   ReadManyResult result;
   const ReadManyRequest read = Decode<ReadManyRequest>(request.body).value();
+  if (*read.with_stamp) *result.stamp = ReadStamp{version};
   for (const std::string& key : read.keys) {
     if (result.rows.size() == group_rows) break;
     const auto found = rows.find(key);
@@ -157,6 +167,8 @@ void FakeStore::Scan(const RpcRequest& request, const FakeServer::Respond& respo
   if (scan.reverse) return respond({.code = Errc::kInvalidArgument, .detail = "reverse"});
   ScanShardsResult result;
   result.pages.resize(scan.shards.size());
+  if (!scan.extras->stamps->confirm.empty()) return respond(FakeServer::Ok(Encode(result)));
+  if (scan.extras->stamps->wanted) result.totals->stamps.resize(scan.shards.size(), {version});
   std::size_t taken = 0;
   std::size_t bytes = 0;
   for (const auto& [key, value] : rows) {

@@ -13,24 +13,23 @@ namespace {
 
 using test::TwoThreads;
 
-// Every key has its own name as its value; an answer has room for five.
-OperationResult Echo(const Operation& read) {
-  OperationResult result;
-  for (const std::string& key : read.keys) {
-    if (result.many.rows.size() == 5) break;
-    result.many.rows.push_back({key, 1, 0});
-  }
-  return result;
+// Every write gets its key as its version.
+OperationResult Echo(const Operation& write) {
+  return {.command = {.version = std::stoull(write.key)}};
 }
 
-using Values = std::vector<Result<Value>>;
+using Values = std::vector<Result<Version>>;
 
 class ManyRunTest : public ::testing::Test {
  protected:
   std::shared_ptr<ManyRun> Run(std::promise<Values>& answer) {
-    auto job = std::make_unique<MultiGetJob>(keys_, ReadOptions{}, [&answer](Values values) {
-      answer.set_value(std::move(values));  // a second answer would throw
-    });
+    std::vector<KeyWrite> writes;
+    writes.reserve(keys_.size());
+    for (const std::string& key : keys_) writes.push_back({key, "v", {.if_absent = true}});
+    auto job =
+        std::make_unique<MultiWriteJob>(std::move(writes), RetryPolicy{}, [&answer](Values values) {
+          answer.set_value(std::move(values));  // a second answer would throw
+        });
     return std::make_shared<ManyRun>(backend_, std::chrono::seconds(20), std::move(job));
   }
 
@@ -45,7 +44,7 @@ TEST_F(ManyRunTest, AnswersOnceWhenEveryKeyHasItsResult) {
     std::promise<Values> answer;
     Run(answer)->Start();
     const Values values = answer.get_future().get();
-    for (std::size_t i = 0; i < keys_.size(); ++i) ASSERT_EQ(values[i]->value, keys_[i]);
+    for (std::size_t i = 0; i < keys_.size(); ++i) ASSERT_EQ(values[i]->value, i);
   }
 }
 

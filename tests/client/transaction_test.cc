@@ -32,13 +32,13 @@ TEST_F(TransactionTest, ACommitWithAnUnknownOutcomeIsNotRunAgain) {
   EXPECT_EQ(runs_, 1);
 }
 
-TEST_F(TransactionTest, AnErrorThatCannotBeValidatedIsNotReturned) {
+TEST_F(TransactionTest, AnErrorOfTheFunctionNeedsNoRequest) {
   store_.swallow_writes = true;
   const auto refuse = [](Transaction& txn) {
     EXPECT_TRUE(txn.Get("k"));
     return Status(Errc::kImpossible);
   };
-  EXPECT_EQ(db_.Transact(refuse, brief_).error(), Errc::kUnavailable);
+  EXPECT_EQ(db_.Transact(refuse).error(), Errc::kImpossible);
 }
 
 TEST_F(TransactionTest, AFailedReadIsNotMistakenForAnAbsentKey) {

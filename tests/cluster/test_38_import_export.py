@@ -110,8 +110,8 @@ def test_a_compressed_export_resumes_and_replaces_its_target(cluster):
     path = _write(cluster, "out.tsv.gz", b"former")
     os.chmod(path, 0o600)
     start = whole[:len(whole) // 2].replace(b"\tv", b"\tw", 1)
-    _write(cluster, "out.tsv.gz.part", start)
-    _ok(cluster, "export", "--resume", path)
+    _write(cluster, "out.tsv.gz.no-snapshot.part", start)
+    _ok(cluster, "export", "--no-snapshot", "--resume", path)
     with gzip.open(path) as file:
         expect(file.read() == start + whole[len(start):], "the export did not continue")
     expect(os.stat(path).st_mode & 0o777 == 0o600, "the permissions changed")
@@ -266,8 +266,9 @@ def test_an_import_resumes_only_with_its_prefix(cluster):
     path = _write(cluster, "records.jsonl", first + b'{"key":"b"}\n')
     expect(cluster.cli("import", path, "--prefix", "x/").returncode == 1, "line 2 has no value")
     _write(cluster, "records.jsonl", first + b'{"key":"b","value":"2"}\n')
-    for other in ("y/", ""):
-        expect(cluster.cli("import", path, "--resume", "--prefix", other).returncode == 1, other)
+    for other, status in (("y/", 1), ("", 2)):
+        refused = cluster.cli("import", path, "--resume", "--prefix", other)
+        expect(refused.returncode == status, other)
     _ok(cluster, "import", path, "--resume", "--prefix", "x/")
     expect(_ok(cluster, "scan").stdout == b"x/a\t1\nx/b\t2\n", "the keys")
 

@@ -61,8 +61,8 @@ def test_a_flipped_bit_on_each_node_fails_no_request(cluster):
     for shard, (node, suffix) in enumerate(zip(cluster.nodes, ("sst", "blob", "sst"))):
         _flip(_largest(node, shard, suffix))
         cluster.cli("shard", "transfer-leader", str(shard), "--to", str(node.id))
-    exported = cluster.cli("--timeout", "20s", "export", "-")
-    expect(len(exported.stdout.splitlines()) == len(values), exported.stderr)
+    exported = cluster.cli("--timeout", "20s", "-o", "json", "export", cluster.path("all.jsonl"))
+    expect(exported.stdout == b'{"written":%d}\n' % len(values), exported.stderr)
     _expect_values(cluster.nodes, _put_all(cluster.nodes[0], len(values)))
     _await_repairs(cluster, cluster.nodes, 1)
 

@@ -183,7 +183,7 @@ def test_exports_and_backups_hold_one_instant(cluster):
     with OrderedWriter(nodes[0]) as writer:
         for number in range(3):
             written = writer.await_more()
-            done = run(cluster, "export", "--snapshot", "--format", "tsv", "-")
+            done = run(cluster, "export", "--format", "tsv", "-")
             expect_gapless(done.stdout, written)
             if number == 2:
                 os.kill(nodes[2].process.pid, signal.SIGSTOP)
@@ -207,9 +207,9 @@ def test_an_export_resumes_only_within_its_snapshot(cluster):
     snapshot = take(node, "ttl=1h")
     results(node, puts("new"))
     for status in (0, 1):  # The first run releases the snapshot.
-        with open(path + ".snapshot.part", "wb") as file:
+        with open(path + ".part", "wb") as file:
             file.writelines(itertools.islice(whole.splitlines(True), 3))
-        with open(path + ".snapshot.part.id", "w", encoding="utf-8") as file:
+        with open(path + ".part.id", "w", encoding="utf-8") as file:
             file.write(snapshot)
         done = run(cluster, "export", "--snapshot", "--resume", path, status=status)
         with open(path, "rb") as file:

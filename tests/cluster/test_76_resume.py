@@ -20,7 +20,8 @@ AWKWARD = os.fsdecode(b"-h it's $HOME `id` \"a\\b\" *!\t\xff")
 OPTIONS = {
     "": {  # The job remembers the cluster, not the way to it.
         "--endpoints": None, "--timeout": None, "--tls-ca": None, "--tls-cert": None,
-        "--tls-key": None, "--token-file": None, "--output": None, "--version": None},
+        "--tls-key": None, "--token-file": None, "--output": None, "--version": None,
+        "--insecure": None},
     "import": {
         "--format": ["csv"], "--header": [], "--no-header": [], "--key-column": ["1"],
         "--value-column": ["2"], "--separator": ["comma"], "--encoding": ["utf-8"],
@@ -29,8 +30,9 @@ OPTIONS = {
         "--resume": None, "--in-flight": None,
         "--dry-run": None},  # excludes --resume
     "export": {
-        "--format": ["csv"], "--prefix": ["r/"], "--snapshot": [], "--resume": None,
+        "--format": ["csv"], "--prefix": ["r/"], "--no-snapshot": [], "--resume": None,
         "--drop-ttl": [],
+        "--snapshot": None,  # the default
         "--snapshot-id": None,  # needs an ID: see test_85_bulk_jobs.py
         "--stale": None},  # excludes --resume
     "backup": {
@@ -225,7 +227,7 @@ def test_a_resumed_export_keeps_its_options_and_its_cluster(cluster):
     whole = _run(cluster, "export", *options, "-", node=node).stdout
     _break_off(cluster, "export", *options, path)
     before = _files(cluster, "out*")
-    for conflict in (["--prefix", "s/"], ["--format", "tsv"], ["--snapshot"]):
+    for conflict in (["--prefix", "s/"], ["--format", "tsv"], ["--no-snapshot"]):
         _run(cluster, "export", "--resume", *conflict, path, status=1, node=node)
     _run(cluster, "export", "--resume", *options, path, status=1, node=other)
     expect(_files(cluster, "out*") == before, "a refused resume changed files")

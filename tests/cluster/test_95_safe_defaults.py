@@ -1,5 +1,6 @@
 """Without any option, nothing reaches a stranger, and an empty value changes nothing."""
 import gzip
+import json
 import os
 import select
 import socket
@@ -121,3 +122,22 @@ def test_a_token_leaves_loopback_in_clear_text_only_on_request(cluster):
                     (f"decree://0.0.0.0:{port}/?insecure=true",)):
         done = put(*allowed)
         expect(done.returncode == 0, f"{done}")
+
+
+def test_a_reused_session_number_is_refused(cluster):
+    node = cluster.first(8)
+    session = node.call("POST", "/v1/sessions", b"").json()["session"]
+
+    def put(value):
+        return node.call("PUT", f"/v1/kv/k?session={session}&sequence=1", value).status
+
+    def batch(value):
+        ops = [{"op": "put", "key": f"b{i}", "value": value} for i in range(8)]
+        return node.call("POST", f"/v1/batch?session={session}&sequence=2&oldest=1",
+                         json.dumps({"ops": ops}).encode(),
+                         {"Content-Type": "application/json"}).status
+
+    statuses = [put(b"1"), put(b"2"), put(b"1"), batch("1"), batch("2"), batch("1")]
+    expect(statuses == [201, 422, 201, 200, 422, 200], f"{statuses}")
+    values = {item["value"] for item in node.get_json("/v1/kv")["items"]}
+    expect(values == {"1"}, f"{values}")

@@ -350,8 +350,8 @@ TEST_F(CApiTest, OpenExplainsBadSettingsAndADirectoryInUse) {
   ExpectInvalid(open("leases=maybe"), "true or false");
   ExpectInvalid(open("memory=much"), "such as 512MiB");
   ExpectInvalid(open("join_timeout=soon"), "duration");
-  ExpectInvalid(open("join="), "one item");
-  ExpectInvalid(open("dirs="), "a path");
+  ExpectInvalid(open("join="), "the value is empty");
+  ExpectInvalid(open("dirs="), "the value is empty");
   ExpectInvalid(open("heartbeat-ms=200"), "half of the minimum election timeout");
   ExpectInvalid(open("log-level=debug"), "unknown name");
   ExpectInvalid(decree_open("", nullptr, &other, Out()), "empty");
@@ -434,7 +434,7 @@ TEST_F(CApiTest, ATransactionReadsRangesAndItsOwnWrites) {
   EXPECT_NE(expires_at_ms_, 0);
 }
 
-TEST_F(CApiTest, ATransactionRunsAgainIfTheReadsBehindItsErrorHaveChanged) {
+TEST_F(CApiTest, AnErrorEndsATransactionAlthoughItsReadsHaveChanged) {
   const auto function = [](decree_transaction_t* txn, void* db) -> int {
     std::uint64_t keys = 0;
     decree_transaction_count(txn, nullptr, &keys);
@@ -442,7 +442,7 @@ TEST_F(CApiTest, ATransactionRunsAgainIfTheReadsBehindItsErrorHaveChanged) {
     decree_put(static_cast<decree_t*>(db), "k", 1, "v", 1, nullptr, nullptr, nullptr);
     return DECREE_NOT_FOUND;
   };
-  EXPECT_EQ(decree_transact(db_, function, db_, kCTimeoutMs, Out()), DECREE_OK) << Message();
+  EXPECT_EQ(decree_transact(db_, function, db_, kCTimeoutMs, Out()), DECREE_NOT_FOUND);
 }
 
 TEST_F(CApiTest, AnIgnoredErrorFailsTheTransaction) {

@@ -86,8 +86,9 @@ TEST_F(LargeReadsTest, ThePagesOfAnIteratorGrowUnlessTheyHaveAChosenSizeOrShowOn
     for (const char* prefix : {"a", "b", "{c}", "{d}", "{e}"}) batch.Put(prefix + KeyAt(i), "");
   }
   ASSERT_TRUE(db.Batch(batch, {.timeout = kPatience}));
-  const ReadOptions read{.timeout = kPatience};
+  const ReadOptions read{kPatience, Consistency::kPerShard};
   using Sizes = std::vector<std::size_t>;
+  EXPECT_EQ(PageSizes(db, db.Rows({.start = "{e}", .read = {kPatience}})), Sizes{kKeys});
   EXPECT_EQ(PageSizes(db, db.Rows({.start = "{e}", .read = read})), (Sizes{4, 32, 14}));
   EXPECT_EQ(PageSizes(db, db.Rows({.prefix = "a", .read = read})), Sizes{kKeys});
   EXPECT_EQ(PageSizes(db, db.Rows({.prefix = "b", .limit = 30, .read = read})), (Sizes{30, 19}));
@@ -98,7 +99,7 @@ TEST_F(LargeReadsTest, ThePagesOfAnIteratorGrowUnlessTheyHaveAChosenSizeOrShowOn
 TEST_F(LargeReadsTest, ThePagesOfAPrefixGrowInSeveralShards) {
   const Client db = Open(2);
   for (std::size_t i = 0; i < kKeys; ++i) ASSERT_TRUE(db.Put(KeyAt(i), "", {.timeout = kPatience}));
-  EXPECT_EQ(PageSizes(db, db.Rows({.prefix = "1", .read = {.timeout = kPatience}})),
+  EXPECT_EQ(PageSizes(db, db.Rows({.prefix = "1", .read = {kPatience, Consistency::kPerShard}})),
             (std::vector<std::size_t>{4, 32, 14}));
 }
 

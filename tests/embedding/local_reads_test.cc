@@ -75,7 +75,8 @@ TEST_F(LocalReadsTest, NoReadNeedsTheWorker) {
     in_time->set_value(reads.wait_for(kLocalReadTimeout) == std::future_status::ready);
   });
   blocked.get_future().wait();
-  for (const Consistency consistency : {Consistency::kLinearizable, Consistency::kStale}) {
+  for (const Consistency consistency :
+       {Consistency::kLinearizable, Consistency::kPerShard, Consistency::kStale}) {
     const ReadOptions read{.consistency = consistency};
     EXPECT_EQ(db.Get("a", read).value().value, "1");
     const auto many = db.MultiGet({"c", "absent", "a", "c"}, read);
@@ -83,12 +84,14 @@ TEST_F(LocalReadsTest, NoReadNeedsTheWorker) {
     EXPECT_EQ(many[1].error(), Errc::kNotFound);
     EXPECT_EQ(db.Count({.read = read}).value(), 4U);
     std::string values;
-    for (const auto& row : db.Rows({.limit = 3, .read = read})) values += row.value().value;
+    // Taking a snapshot for several pages would need it.
+    const std::uint32_t limit = consistency == Consistency::kLinearizable ? 10 : 3;
+    for (const auto& row : db.Rows({.limit = limit, .read = read})) values += row.value().value;
     EXPECT_EQ(values, "1234");
   }
   const auto reads = [&, first = true](Transaction& txn) mutable -> Status {
-    EXPECT_EQ(txn.Get("b").value().value, "2");
-    EXPECT_EQ(txn.Scan({.prefix = "{t}"}).value().rows.size(), 1U);
+    EXPECT_EQ(txn.Get("{t}d").value().value, "4");
+    EXPECT_EQ(txn.Get("{t}e").error(), Errc::kNotFound);
     if (std::exchange(first, false)) finished.set_value();
     return {};
   };

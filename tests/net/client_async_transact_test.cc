@@ -101,7 +101,7 @@ TEST_P(ClientAsyncTransactTest, ErrorsNameTheTransactionAndTheOption) {
   EXPECT_TRUE(late.ends_with("raise TransactOptions::timeout")) << late;
 }
 
-TEST_P(ClientAsyncTransactTest, BothFormsRunAgainIfTheReadsBehindAnExceptionHaveChanged) {
+TEST_P(ClientAsyncTransactTest, BothFormsRunAgainIfAConflictingReadThrows) {
   for (const bool async : {false, true}) {
     ASSERT_TRUE(db().Batch(WriteBatch().Put("pointer", "a").Put("a", "1")));
     int runs = 0;

@@ -93,22 +93,89 @@ TEST_P(ClientTransactTest, AChangeOfAnyKeyThatWasReadRepeatsTheFunction) {
   EXPECT_EQ(Read("written") + Read("created") + Read("deleted"), "66not_found");
 }
 
-// T12: the first run sees the money in neither account.
-TEST_P(ClientTransactTest, ReadsAreValidatedWithoutWritesAndAfterAnError) {
-  for (const bool fails : {false, true}) {
-    ASSERT_TRUE(db().Batch(WriteBatch().Put(Account(0), "0").Put(Account(1), "10")));
-    std::vector<int> totals;
-    const Status done = db().Transact([&](Transaction& txn) {
-      const int first = std::stoi(txn.Get(Account(0))->value);
-      if (totals.empty()) {
-        EXPECT_TRUE(Transfer(1, 0, 10));
-      }
-      totals.push_back(first + std::stoi(txn.Get(Account(1))->value));
-      return fails && totals.back() != 10 ? Status(Errc::kCorruption) : Status();
-    });
-    EXPECT_TRUE(done) << done.error();
-    EXPECT_EQ(totals, (std::vector<int>{0, 10}));
+// Each way to read, within one shard and across them, and after few reads and after many.
+TEST_P(ClientTransactTest, NoRunSeesHalfOfATransfer) {
+  using Reader = std::function<Result<std::string>(Transaction&, const std::string&)>;
+  const auto text = [](const Result<Value>& found) -> Result<std::string> {
+    if (found) return found->value;
+    return found.error() == Errc::kNotFound ? Result<std::string>("") : found.error();
+  };
+  const std::vector<Reader> readers{
+      [&](Transaction& txn, const std::string& key) { return text(txn.Get(key)); },
+      [&](Transaction& txn, const std::string& key) { return text(txn.MultiGet({key, "x"})[0]); },
+      [](Transaction& txn, const std::string& key) -> Result<std::string> {
+        const Result<std::uint64_t> count = txn.Count({.prefix = key});
+        return count ? Result<std::string>(std::string(*count, '$')) : count.error();
+      }};
+  for (const std::string tag : {"", "{one}"}) {
+    for (int round = 0; round < 36; ++round) {
+      const std::string here = tag + "here";
+      const std::string there = tag + "there";
+      const bool towards_first = round % 2 == 0;
+      const int earlier_reads = round / 2 % 2 * 12;
+      const auto place = [&](bool at_first) {
+        return db().Batch(
+            WriteBatch().Put(at_first ? here : there, "$").Del(at_first ? there : here));
+      };
+      ASSERT_TRUE(place(!towards_first));
+      runs_ = 0;
+      const auto audit = [&](Transaction& txn) -> Status {
+        for (int i = 0; i < earlier_reads; ++i) (void)txn.Get(tag + Account(i));
+        const Result<std::string> first = readers[round / 4 % 3](txn, here);
+        if (++runs_ == 1) place(towards_first).value();
+        const Result<std::string> second = readers[round / 12](txn, there);
+        if (!second) return second.error();
+        EXPECT_EQ(first.value() + *second, "$") << tag << " in round " << round;
+        return {};
+      };
+      EXPECT_TRUE(db().Transact(audit, {.timeout = 60s}));
+      EXPECT_EQ(runs_, 2);
+    }
   }
+}
+
+TEST_P(ClientTransactTest, AKeyThatWasWrittenDuringTheRunIsNoConflictByItself) {
+  for (int i = 0; i < 20; ++i) ASSERT_TRUE(db().Put(Account(i), "old"));
+  const auto read = [&](Transaction& txn) {
+    for (int i = 0; i < 20; ++i) {
+      if (i % 2 == 1) db().Put(Account(i), "new").value();
+      EXPECT_EQ(txn.Get(Account(i)).value().value, i % 2 == 1 ? "new" : "old");
+    }
+    return Status();
+  };
+  EXPECT_TRUE(db().Transact(read, {.timeout = 60s, .max_runs = 1}));
+}
+
+// The versions that a run fetches at some read include this write, and prove nothing by themselves.
+TEST_P(ClientTransactTest, NoLaterReadSeesAWriteThatTheFirstOneMissed) {
+  for (int i = 0; i < 20; ++i) ASSERT_TRUE(db().Put(Account(i), "old"));
+  for (int last = 1; last < 20; ++last) {
+    runs_ = 0;
+    const auto read = [&](Transaction& txn) -> Status {
+      for (int i = 0; i < last; ++i) txn.Get(Account(i)).value();
+      const std::string mark = std::to_string(last);
+      if (++runs_ == 1)
+        db().Batch(WriteBatch().Put(Account(0), mark).Put(Account(last), mark)).value();
+      const Result<Value> later = txn.Get(Account(last));
+      EXPECT_EQ(later.has_value(), runs_ == 2) << last;
+      return later ? Status() : later.error();
+    };
+    EXPECT_TRUE(db().Transact(read, {.timeout = 60s}));
+  }
+}
+
+TEST_P(ClientTransactTest, AnErrorEndsTheTransactionAlthoughItsReadsHaveChanged) {
+  const auto cancel_once = [&](Transaction& txn) -> Status {
+    txn.Add("stock", -1).value();
+    if (++runs_ % 2 == 0) return {};
+    db().Add("stock", 5).value();
+    if (runs_ == 1) return Errc::kCancelled;
+    throw std::runtime_error("cancelled");
+  };
+  EXPECT_EQ(db().Transact(cancel_once, {.timeout = 60s}).error(), Errc::kCancelled);
+  ++runs_;
+  EXPECT_THROW((void)db().Transact(cancel_once, {.timeout = 60s}), std::runtime_error);
+  EXPECT_EQ(Read("stock"), "10");
 }
 
 TEST_P(ClientTransactTest, AnErrorOrAnExceptionWritesNothing) {

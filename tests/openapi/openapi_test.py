@@ -49,12 +49,13 @@ def door_routes():
     for path in re.findall(r'path == "(/[^"]+)"', text):
         yield "GET", path
     for name in ("kScanPath", "kKvPrefix", "kBatchPath", "kWatchPath", "kEventsPath", "IsUi",
-                 "kSessionsPath", "IsSnapshotPath"):
+                 "kSessionsPath", "kVersionsPath", "IsSnapshotPath"):
         assert name in text, name
     for path in ("/", "/ui", "/ui/index.html"):
         yield "GET", path
     yield "GET", "/ui/{file}"
     yield "GET", "/v1/watch"
+    yield "GET", "/v1/versions"
     yield "GET", "/v1/admin/events"
     yield "GET", "/v1/kv"
     yield "DELETE", "/v1/kv"

@@ -37,7 +37,7 @@ def test_writes_count_once_through_a_move_a_split_and_a_killed_node(cluster):
 
     with connect(*nodes) as db, db.watch(key="n") as events, ThreadPoolExecutor() as pool:
         fill(db, *(names := [f"row/{i}" for i in range(9)]))
-        scan, scanned = db.scan("row/", page_size=1), []
+        scan, scanned = db.scan("row/", per_shard=True, page_size=1), []
         writers = [pool.submit(add), pool.submit(add),
                    pool.submit(asyncio.run, add_in_transactions())]
         try:

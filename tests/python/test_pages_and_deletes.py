@@ -1,4 +1,5 @@
 """The size of a scan's pages, and what batches and deletes report."""
+import functools
 import re
 
 from clients import connect, decree, equal, fill, keys, raises
@@ -18,16 +19,16 @@ def test_pages_start_small_and_grow_unless_the_caller_names_a_size(cluster):
         for first in range(0, len(NAMES), 500):
             fill(db, *NAMES[first:first + 500])
         with db.snapshot() as snapshot:
-            for reader in (db, snapshot):
+            for scan in (functools.partial(db.scan, per_shard=True), snapshot.scan):
                 for options, pages in (({"start": NAMES[0]}, [16, 128, 1000, 1000]),
                                        ({"page_size": 900}, [900] * 2),
                                        ({"limit": 1200}, [1000, 200])):
                     limits.clear()
-                    equal(keys(reader.scan(**options)), NAMES[:options.get("limit")])
+                    equal(keys(scan(**options)), NAMES[:options.get("limit")])
                     equal(limits, pages)
         limits.clear()
         equal(keys(db.scan()), NAMES)
-        equal(limits, [1000] * 2)  # so that up to 1,000 keys of one shard show one instant
+        equal(limits, [1000] * 3)  # The first page is read again in a snapshot.
 
 
 def test_a_short_page_does_not_end_a_scan(cluster):

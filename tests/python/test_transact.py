@@ -1,5 +1,6 @@
 """What a transaction sees, and what makes it run again."""
 import contextlib
+import itertools
 import random
 from unittest import mock
 
@@ -74,18 +75,53 @@ def test_only_changes_to_what_was_read_conflict(cluster):
             equal((number, runs(db, function, lambda: db.put(written, "1"))), (number, wanted))
 
 
-def test_an_exception_counts_only_if_the_reads_still_hold(cluster):
+def test_an_exception_ends_the_transaction_although_its_reads_have_changed(cluster):
     def run(txn):
         txn.put("discarded", "")
         if txn.get("k") is None:
             db.put("k", "")
-            raise KeyError
-        next(iter([]))
+            next(iter([]))
 
     with connect(cluster.first(1)) as db:
         with raises(StopIteration):
             db.transact(run)
         equal(keys(db.scan()), ["k"])
+
+
+def test_no_run_sees_half_of_a_transfer(cluster):
+    readers = (lambda txn, key: int(txn.get(key) is not None), lambda txn, key: txn.count(key),
+               lambda txn, key: len(list(txn.scan(key))))
+
+    def place(source, target):
+        db.batch(decree.op.put(target, "$"), decree.op.delete(source))
+
+    def audit(txn):
+        for number in range(earlier_reads):
+            txn.get(f"other/{number}")
+        found = first(txn, "here")
+        totals.append(None)
+        if len(totals) == 1:
+            place(*way)
+        totals[-1] = found + second(txn, "there")
+
+    with connect(cluster.first(4)) as db:
+        fill(db, *(f"other/{number}" for number in range(12)))
+        for first, second, earlier_reads, way in itertools.product(
+                readers, readers, (0, 12), (("here", "there"), ("there", "here"))):
+            place(*reversed(way))
+            totals = []
+            db.transact(audit)
+            equal(totals, [None, 1])
+
+
+def test_reads_of_old_keys_need_no_validation(cluster):
+    names = [f"k{number}" for number in range(100)]
+    with connect(cluster.first(16)) as db:
+        for name in names:
+            db.put(name, name, ttl="1h")
+        with mock.patch("decree._requests.batch", wraps=decree._requests.batch) as batch:
+            found = db.transact(lambda txn: [txn.get(name) for name in names])
+        equal((found, batch.call_count), (list(map(db.get, names)), 9))
 
 
 def test_failures_write_nothing(cluster):

@@ -31,6 +31,25 @@ TEST_F(ImplicitSessionTest, ARepeatGetsTheFirstResultForAnHour) {
   EXPECT_EQ(machine().NextExpiry(), time_ms() + 70 * kMinute);
 }
 
+TEST_F(ImplicitSessionTest, AnotherRequestWithTheSameNumberIsRefused) {
+  PayloadHeader header;
+  header.UseFormatOf(kFormatLevel8);
+  const auto run = [&](const Command& command) { return ApplyWith(header, {command}).at(0); };
+  const Command put = PutOf(7, time_ms());
+  const CommandResult first = run(put);
+  Reopen();
+  std::vector<Command> others(5, put);
+  others[0].key = "other";
+  others[1].value = "other";
+  others[2].ttl_ms = 1000;
+  others[3].condition.kind = ConditionKind::kPresent;
+  others[4].kind = CommandKind::kDelete;
+  for (const Command& other : others) EXPECT_EQ(run(other).code, Errc::kImpossible);
+  EXPECT_EQ(Encode(run(put)), Encode(first));
+  EXPECT_EQ(Encode(DoAtLevel5(put)), Encode(first)) << "a leader that does not know the level yet";
+  EXPECT_EQ(facts().last_version, 1U);
+}
+
 TEST_F(ImplicitSessionTest, AnAcknowledgedWriteTakesNoSpaceAndDoesNotRunAgain) {
   for (std::uint64_t sequence = 1; sequence <= 20; ++sequence) DoAtLevel5(PutOf(7, 5, sequence));
   EXPECT_EQ(RowsWith("r"), 1U);

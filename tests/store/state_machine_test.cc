@@ -144,7 +144,7 @@ TEST_F(StateMachineTest, APayloadOfAnUnknownFormatIsAnErrorThatLeavesTheRowsAsTh
   const auto good = BatchDecree(Slot{2}, time_ms(), {PutCommand("l", "w")});
   auto newer = BatchDecree(Slot{3}, time_ms(), {PutCommand("m", "x")});
   std::string payload(*newer.decree.payload);
-  payload.front() = kLevel6PayloadFormat + 1;
+  payload.front() = kNewestPayloadFormat + 1;
   newer.decree.payload = std::make_shared<const std::string>(std::move(payload));
   const auto applied = machine().Apply({good, newer});
   ASSERT_FALSE(applied);

@@ -47,7 +47,8 @@ Result<std::unique_ptr<ExportSnapshot>> ExportSnapshot::Take(const Client& db,
                                                              const std::string& id_file,
                                                              std::chrono::milliseconds timeout) {
   const OperationResult taken =
-      bulk::StartOperation(db, TakeSnapshotOperation({.prefix = prefix}, timeout)).get();
+      bulk::StartOperation(db, TakeSnapshotOperation({.prefix = prefix, .narrow = {true}}, timeout))
+          .get();
   if (taken.code != Errc::kOk) return detail::ToError(taken);
   auto snapshot = std::make_unique<ExportSnapshot>(db, taken.snapshot, id_file);
   if (id_file.empty()) return snapshot;

@@ -1,5 +1,5 @@
-// The read snapshot of `export --snapshot` or `--snapshot-id`. It outlives an export that is
-// interrupted, so that --resume can go on in the same instant.
+// The read snapshot of an export. It outlives an export that is interrupted, so that --resume can
+// go on in the same instant.
 #pragma once
 
 #include <chrono>

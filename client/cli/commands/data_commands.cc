@@ -163,6 +163,7 @@ struct ScanArgs {
   bool count = false;
   bool hex = false;
   bool stale = false;
+  bool no_snapshot = false;
 };
 
 constexpr std::uint32_t kScanPage = 1000;
@@ -178,6 +179,7 @@ Result<ScanOptions> OptionsOf(const ScanArgs& args) {
   }
   options.keys_only = args.keys_only;
   options.reverse = args.reverse && !args.count;
+  if (args.no_snapshot) options.read.consistency = Consistency::kPerShard;
   if (args.stale) options.read.consistency = Consistency::kStale;
   return options;
 }
@@ -245,34 +247,28 @@ class RowPrinter {
   std::uint64_t rows_ = 0;
 };
 
-// A page that is full at the last key does not know that it is the last one.
-void NoteFurtherKeys(Context& context, ScanOptions after_last) {
-  if (!context.shows_notes()) return;
-  after_last.limit = 1;
-  after_last.keys_only = true;
-  const auto next = context.db().Scan(after_last);
-  if (next && !next->rows.empty()) context.Note("there are more keys; raise --limit to see them");
-}
-
 int Scan(Context& context, const ScanArgs& args) {
   auto options = OptionsOf(args);
   if (!options) return context.Fail(options.error());
   if (args.count) return PrintKeyCount(context, "count", context.db().Count(*options));
   RowPrinter printer(context, args);
-  bool complete = false;
-  while (!complete && (args.limit == 0 || printer.rows() < args.limit)) {
-    const std::uint64_t left = args.limit == 0 ? kScanPage : args.limit - printer.rows();
-    options->limit = static_cast<std::uint32_t>(std::min<std::uint64_t>(left, kScanPage));
-    const auto page = context.db().Scan(*options);
-    if (!page && printer.rows() > 0) printer.End(false);
-    if (!page) return context.Fail(page.error());
-    for (const Row& row : page->rows) printer.Print(row);
-    printer.EndPage();
-    if (!page->rows.empty()) options->after = page->rows.back().key;
-    complete = page->complete;
+  // One more row than the limit tells whether any follows.
+  const std::uint64_t wanted = args.limit == 0 ? UINT64_MAX : std::max(args.limit, args.limit + 1);
+  options->limit = static_cast<std::uint32_t>(std::min<std::uint64_t>(wanted, kScanPage + 1));
+  bool complete = true;
+  for (const Result<Row>& row : context.db().Rows(*options, wanted)) {
+    if (!row) {
+      printer.EndPage();
+      if (printer.rows() > 0) printer.End(false);
+      return context.Fail(row.error());
+    }
+    complete = args.limit == 0 || printer.rows() < args.limit;
+    if (complete) printer.Print(*row);
+    if (printer.rows() % kScanPage == 0) printer.EndPage();
   }
+  printer.EndPage();
   printer.End(complete);
-  if (!complete) NoteFurtherKeys(context, *options);
+  if (!complete) context.Note("there are more keys; raise --limit to see them");
   return kExitOk;
 }
 
@@ -442,6 +438,8 @@ void AddScan(CLI::App& app, Context& context) {
   scan->add_flag("--hex", args->hex,
                  "Read and print keys as hex digits. JSON output is not affected.");
   scan->add_flag("--stale", args->stale, "Read from any replica. The result may be out of date.");
+  scan->add_flag("--no-snapshot", args->no_snapshot,
+                 "Read each shard and page at an instant of its own, instead of all at one.");
   scan->callback([&context, args] { context.run = [args](Context& c) { return Scan(c, *args); }; });
 }
 

@@ -39,8 +39,10 @@ struct ExportArgs {
   bool drop_ttl = false;
   bool resume = false;
   bool stale = false;
-  bool snapshot = false;
+  bool no_snapshot = false;
   std::string snapshot_id;
+
+  bool takes_snapshot() const { return !no_snapshot && !stale && snapshot_id.empty(); }
 };
 
 RecordFormat FormatOf(const ExportArgs& args) {
@@ -93,7 +95,7 @@ class ExportRun {
         to_terminal_(to_terminal),
         may_be_stale_(args.stale) {
     options_.prefix = args.prefix;
-    if (snapshot != nullptr && args.prefix.empty() && !snapshot->prefix().empty()) {
+    if (snapshot != nullptr && snapshot->prefix().size() > args.prefix.size()) {
       options_.prefix = snapshot->prefix();
       context.err << "note: the snapshot holds only keys that begin with '"
                   << Printable(options_.prefix) << "'\n";
@@ -167,7 +169,7 @@ class ExportRun {
   ReadOptions ReadOptionsOf(std::uint32_t shard) const {
     ReadOptions read = options_.read;
     const bool stale = gaps_.stale.contains(shard);
-    read.consistency = stale ? Consistency::kStale : Consistency::kLinearizable;
+    read.consistency = stale ? Consistency::kStale : Consistency::kPerShard;
     return read;
   }
 
@@ -283,7 +285,7 @@ class ExportRun {
 // Where rows gather. Another prefix, format or snapshot has a place of its own, so that nobody goes
 // on with an export of other records.
 std::string PartialPath(const ExportArgs& args) {
-  std::string end = args.stale ? ".stale.part" : args.snapshot ? ".snapshot.part" : ".part";
+  std::string end = args.stale ? ".stale.part" : args.no_snapshot ? ".no-snapshot.part" : ".part";
   if (!args.snapshot_id.empty()) end = ".id" + std::to_string(Hash64(args.snapshot_id)) + end;
   if (args.format.empty() && args.prefix.empty()) return args.file + end;
   return args.file + "." + std::to_string(Hash64(args.format + "/" + args.prefix)) + end;
@@ -296,7 +298,7 @@ std::string SavedPartialPath(const std::string& file, JobOptions options) {
   return PartialPath({.file = file,
                       .format = options["--format"],
                       .prefix = options["--prefix"],
-                      .snapshot = options["--snapshot"] == "true",
+                      .no_snapshot = options["--no-snapshot"] == "true",
                       .snapshot_id = options["--snapshot-id"]});
 }
 
@@ -320,13 +322,13 @@ std::optional<int> ResumeExport(Context& context, const ExportArgs& args, Resuma
   return job.Resume(context, saved, path);
 }
 
-// Null without --snapshot or --snapshot-id. `partial` is empty for a stream.
+// Null with --no-snapshot or --stale. `partial` is empty for a stream.
 Result<std::unique_ptr<ExportSnapshot>> OpenSnapshot(Context& context, const ExportArgs& args,
                                                      const std::string& partial, bool resumes) {
   if (!args.snapshot_id.empty()) {
     return ExportSnapshot::Borrow(context.db(), args.snapshot_id, args.prefix, context.patience());
   }
-  if (!args.snapshot) return std::unique_ptr<ExportSnapshot>();
+  if (!args.takes_snapshot()) return std::unique_ptr<ExportSnapshot>();
   const std::string id_file = partial.empty() ? "" : partial + ".id";
   return resumes ? ExportSnapshot::Resume(context.db(), id_file)
                  : ExportSnapshot::Take(context.db(), args.prefix, id_file, context.patience());
@@ -341,12 +343,14 @@ void AdviseOnExport(Context& context, const ExportArgs& args, const ResumableJob
                     const Error& error) {
   if (error == Errc::kSnapshotExpired) {
     context.err << "  next: "
-                << (args.snapshot ? "run the command without --resume to export a new snapshot\n"
-                                  : "export another snapshot, or take one with --snapshot\n");
+                << (args.takes_snapshot()
+                        ? "run the command without --resume to export a new snapshot; an export "
+                          "with --no-snapshot can be resumed at any time\n"
+                        : "export another snapshot, or leave out --snapshot-id to take one\n");
     return;
   }
   context.err << "  next: run `" << job.ResumeCommand() << "` to continue"
-              << (args.snapshot               ? ", within a minute\n"
+              << (args.takes_snapshot()      ? ", within a minute\n"
                   : args.snapshot_id.empty() ? "\n"
                                              : ", before the snapshot ends\n");
   if (error == Errc::kUnavailable) {
@@ -355,8 +359,9 @@ void AdviseOnExport(Context& context, const ExportArgs& args, const ResumableJob
 }
 
 // A file appears under its name only when it is complete, with the rights of the one that it
-// replaces.
-int ExportToFile(Context& context, const ExportArgs& args, ResumableJob& job) {
+// replaces. Returns nothing if it `may_restart` and has lost its snapshot.
+std::optional<int> ExportToFileOnce(Context& context, const ExportArgs& args, ResumableJob& job,
+                                    bool may_restart) {
   JobState saved;
   if (args.resume) {
     if (const auto refused = ResumeExport(context, args, job, saved)) return *refused;
@@ -390,6 +395,11 @@ int ExportToFile(Context& context, const ExportArgs& args, ResumableJob& job) {
   ExportRun run(context, args, snapshot, *last, file);
   Status done = opened ? run.Run() : opened.error();
   file.close();
+  if (!done && done.error() == Errc::kSnapshotExpired && may_restart && snapshot != nullptr) {
+    context.err << "note: " << Printable(done.error().detail()) << "; starting again\n";
+    snapshot->Release();
+    return std::nullopt;
+  }
   if (done && !file) done = Error(Errc::kIo, "cannot write the exported records");
   const bool compress = input::HasExtension(args.name, ".gz");
   if (done) done = output.Publish(args.file, compress);
@@ -414,8 +424,18 @@ int ExportToFile(Context& context, const ExportArgs& args, ResumableJob& job) {
   return exit;
 }
 
+// A node that fails, or finds a damaged file, ends the snapshot. The others can serve a new one.
+int ExportToFile(Context& context, const ExportArgs& args, ResumableJob& job) {
+  constexpr int kMaxSnapshots = 5;
+  for (int snapshots = 1;; ++snapshots) {
+    const bool may_restart = args.takes_snapshot() && !args.resume && snapshots < kMaxSnapshots;
+    if (const auto exit = ExportToFileOnce(context, args, job, may_restart)) return *exit;
+  }
+}
+
 int Export(Context& context, CLI::App& command, ExportArgs& args) {
-  ResumableJob job(command, args.file, {.per_run = {"--stale"}});  // which excludes --resume
+  // --stale excludes --resume, and --snapshot is the default.
+  ResumableJob job(command, args.file, {.per_run = {"--stale", "--snapshot"}});
   args.name = args.file;
   const InterruptGuard guard(InterruptGuard::End::kSoon);
   std::error_code none;
@@ -476,16 +496,22 @@ void AddExportCommand(CLI::App& app, Context& context) {
                  "If shards have lost their quorum, export what their surviving replicas hold, and "
                  "list the shards that are missing or may be old.")
       ->excludes(resume);
-  dump->add_flag("--snapshot", args->snapshot,
-                 "Export the store as of one instant. --resume then works only while that snapshot "
-                 "lasts, which is a minute after the interruption.")
+  dump->add_flag("--snapshot")
+      ->description(
+          "Export the store as of one instant, which is the default. --resume then works "
+          "only while that snapshot lasts, which is a minute after the interruption.")
       ->excludes("--stale");
+  dump->add_flag("--no-snapshot", args->no_snapshot,
+                 "Read each page at an instant of its own, so that the file may hold a part of a "
+                 "batch. --resume then works at any time.")
+      ->excludes("--snapshot");
   dump->add_option("--snapshot-id", args->snapshot_id,
                    "Export a snapshot that was taken earlier, or its keys with --prefix. The "
                    "export keeps it alive, and does not release it.")
       ->type_name("ID")
       ->excludes("--stale")
-      ->excludes("--snapshot");
+      ->excludes("--snapshot")
+      ->excludes("--no-snapshot");
   dump->callback([&context, dump, args] {
     context.run = [dump, args](Context& c) { return Export(c, *dump, *args); };
   });

@@ -11,5 +11,5 @@ def printable(data: bytes) -> str:
 if __name__ == "__main__":
     if len(sys.argv) != 2:
         sys.exit(__doc__)
-    for item in db.scan(sys.argv[1], page_size=100):
+    for item in db.scan(sys.argv[1], page_size=100, per_shard=True):
         print(printable(item.key), "=", printable(item.value))

@@ -285,7 +285,7 @@ class Client {
   // kOutcomeUnknown: the last run may have committed.
   Status Transact(const Transaction::Function& function, TransactOptions options = {}) const;
 
-  // Many keys, also thousands: grouped by shard, and the shards asked in parallel. Each key has the
+  // Many keys, also thousands, at one instant. The shards are asked in parallel. Each key has the
   // result that Get would give, at its own place. The timeout is that of the whole call; a key that
   // it ended too early for has an error that says so.
   std::vector<Result<Value>> MultiGet(std::vector<std::string> keys,
@@ -296,21 +296,19 @@ class Client {
   std::vector<Result<Version>> MultiWrite(std::vector<KeyWrite> writes,
                                           MultiWriteOptions options = {}) const;
 
-  // A page of the rows of all shards, in key order. A page of a range in one shard is of one
-  // moment. Otherwise a shard may be read several times: a key that is there all the time is seen,
-  // one that is written meanwhile may be. Asks every shard, unless the prefix holds a whole {tag};
-  // for a dump of everything ScanShard costs less.
+  // A page of the rows of all shards at one instant, in key order. Asks every shard, unless the
+  // prefix holds a whole {tag}. Two pages show two instants, unless they are those of a Snapshot.
   Result<ScanPage> Scan(ScanOptions options = {}) const;
-  // The same rows without paging: for (auto& row : db.Rows({.prefix = "a/"})). See decree/scan.h.
+  // All rows at one instant: for (auto& row : db.Rows({.prefix = "a/"})). See decree/scan.h.
   RowRange Rows(ScanOptions options = {}) const;
   // At most `max_rows` of them in total, whereas ScanOptions::limit is the size of a page.
   LimitedRows Rows(ScanOptions options, std::uint64_t max_rows) const;
-  // How many rows Rows would give, without transferring them; `limit` is not used. Not atomic, like
-  // a scan. The timeout is that of each request, so that any number of keys fits.
+  // How many rows Rows would give, without transferring them; `limit` is not used. The
+  // timeout is that of each request, so that any number of keys fits.
   Result<std::uint64_t> Count(ScanOptions options = {}) const;
   // The shards are numbered 0..count-1, and each can be scanned by itself, with prefix, after,
   // limit and reverse. Scanning every shard visits every key. These are the shards that the store
-  // was created with: each stands for all that it has split into, read at their own moments.
+  // was created with: each stands for all that it has split into.
   Result<std::uint32_t> ShardCount(ReadOptions options = {}) const;
   Result<ScanPage> ScanShard(std::uint32_t shard, ScanOptions options = {}) const;
 

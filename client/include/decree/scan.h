@@ -51,9 +51,9 @@ struct ScanOptions {     // which rows; all conditions hold together
   std::string end{};     // only keys below it; empty: to the last
   std::string after{};   // only keys that follow it in the order of the scan
   // Rows of a page, 1..10,000. A page ends earlier where its keys and values reach 4 MiB, or if
-  // reading takes long, but not before its first row. With this default, the pages of Client::Rows
-  // start at 4 rows and grow. They stay whole if a bounded range lies in one shard, as a {tag}
-  // does, because such a page shows one instant.
+  // reading takes long, but not before its first row. With this default, Client::Rows on a
+  // snapshot or with another consistency starts at 4 rows, unless a bounded range lies in one
+  // shard.
   std::uint32_t limit = 1000;
   bool keys_only = false;  // the values are left empty
   ReadOptions read{};      // its timeout is that of a whole page
@@ -76,6 +76,10 @@ struct ClientState;  // what moves with the client; shared with calls under way
 // An input range (std::ranges::input_range) that holds one page and waits for the next when that is
 // used up. To be passed once, by one thread; it does not need its Client any more. An error is its
 // last element.
+//
+// All rows show one instant. If they exceed one page, the range takes a snapshot before its first
+// row, and holds it until its last page or its destruction. kSnapshotExpired: that was lost. So for
+// the first few rows of a large range, give Client::Rows their number.
 class RowRange {
  public:
   class Iterator {  // what a range-based for loop uses
@@ -96,16 +100,20 @@ class RowRange {
     RowRange* range_;
   };
 
-  RowRange(std::shared_ptr<detail::ClientState> state, ScanOptions options);  // for Client::Rows
+  // For Client::Rows. The caller takes at most `max_rows`.
+  RowRange(std::shared_ptr<detail::ClientState> state, ScanOptions options, std::uint64_t max_rows);
 
   Iterator begin();  // waits for the first page; later calls stand where the range is
   std::default_sentinel_t end() const { return {}; }  // after the last row, or the error
 
  private:
   void Advance();
+  Status ReadPage();
 
   std::shared_ptr<detail::ClientState> state_;
   ScanOptions options_;
+  std::uint64_t rows_left_;  // that the caller may want after this page
+  bool owns_snapshot_ = false;
   ScanPage page_;
   std::size_t next_ = 0;                // in the page
   std::optional<Result<Row>> current_;  // unset: before the first row, or after the last

@@ -9,13 +9,13 @@
 //   });
 //
 // The transaction is optimistic. The function holds no locks, and runs again if a key that it read
-// has changed by the time of the commit. So it must be safe to repeat. A run that is going to be
-// repeated may see values of different moments. At most 512 keys and scans, and 2 MiB of writes.
-// Only the calls of the Transaction are validated, and not those of a Client inside the function.
+// has changed by the time of the commit. So it must be safe to repeat. At most 512 keys and scans,
+// and 2 MiB of writes. Only the calls of the Transaction are validated, and not those of a Client
+// inside the function.
 //
-// An error or exception discards the writes of one run only. If that run's reads have changed, the
-// error is dropped, and the next run can commit. To cancel for a cause other than what was read,
-// set a flag outside the function, and return an error before the first read whenever it is set.
+// All reads of a run show one instant. A read that cannot do so fails with kConflict. The function
+// should then return, and it runs again whatever it returns or throws. Otherwise its error or
+// exception ends the transaction, and nothing is written.
 #pragma once
 
 #include <chrono>
@@ -53,8 +53,8 @@ class Transaction {
   Transaction& operator=(const Transaction&) = delete;  // likewise
 
   // What this run last wrote to the key, with version zero and no expiry. Otherwise the stored
-  // value, which is read once per run. kNotFound: no such key. Any other error fails the
-  // transaction, even if the function ignores it.
+  // value, which is read once per run. kNotFound: no such key. Any other error ends the run, even
+  // if the function ignores it.
   Result<Value> Get(std::string_view key);
   // As Get for each key, but read in parallel.
   std::vector<Result<Value>> MultiGet(const std::vector<std::string>& keys);
@@ -62,7 +62,7 @@ class Transaction {
   // changed or removed in the part of the range that the page covers. A page of `limit` rows covers
   // nothing after its last row, and is never `complete`. The `read` options are not used.
   // kTooLarge: the scans and counts of this run have found more than kMaxRangeKeys keys. An error
-  // fails the transaction.
+  // ends the run.
   Result<ScanPage> Scan(ScanOptions options = {});
   // The number of rows in the whole range, validated like a scan. `limit` is not used.
   Result<std::uint64_t> Count(ScanOptions options = {});
@@ -76,6 +76,7 @@ class Transaction {
  private:
   friend class Client;
   using Clock = std::chrono::steady_clock;
+  using Values = std::vector<Result<Value>>;
   struct Write {
     std::optional<std::string> value;  // none: delete
     std::chrono::milliseconds ttl{0};
@@ -85,10 +86,17 @@ class Transaction {
       : client_(client), deadline_(deadline), retry_(retry) {}
   static Status Run(const Client& client, const Function& function, const TransactOptions& options);
   std::optional<Status> RunOnce(const Function& function);  // none: a conflict
-  void NoteRead(std::string_view key, Result<Value> stored);
+  bool HasRead() const { return !reads_.empty() || !range_tokens_.empty(); }
+  void Read(std::vector<std::string> keys);
+  Values Reread(std::vector<std::string>& keys, const ReadOptions& options) const;
+  bool PrecedesValidation(std::string_view key, Version version) const;
+  void Validate();
+  void FetchVersions();
+  void NoteConflict();
+  Status CheckSize(const WriteBatch& batch) const;
   Error FailRead(std::string_view step, const Error& error);
   Result<ScanPage> ScanOnce(ScanOptions& options);
-  WriteBatch ToBatch() const;
+  WriteBatch ToBatch(bool with_writes) const;
   std::chrono::milliseconds TimeLeft() const;
   bool RanOutOfTime(const Error& error) const;
 
@@ -100,6 +108,9 @@ class Transaction {
   Status read_status_;  // the first read that failed
   std::set<std::string> range_tokens_;
   std::size_t range_keys_ = 0;
+  // What each range of hashes had reached before the last validation, by its first hash.
+  std::map<std::uint64_t, std::uint64_t> versions_;
+  bool conflicted_ = false;
 };
 
 }  // namespace decree

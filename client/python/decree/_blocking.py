@@ -130,6 +130,11 @@ class Watch:
     def __next__(self) -> Event:
         return next(_iterate(self._twin))
 
+    @property
+    def current(self) -> bool:
+        """False while it has been out of contact, or has not been read, for 10 seconds."""
+        return self._twin.current
+
     next = _blocking(AsyncWatch.next)
     close = _blocking(AsyncWatch.close)
 
@@ -211,10 +216,9 @@ class Client:
         """Runs the function as a strictly serializable transaction, and returns its result.
 
         If something that it read has changed by the commit, the function runs again, so it must be
-        safe to repeat. Such a run may see values of different moments. After `max_runs` or the
-        timeout, Conflict is raised. An exception of the function discards the writes of its run.
-        If that run's reads have changed, the exception is dropped, and the next run can commit. To
-        cancel, set a flag outside the function, and raise before the first read whenever it is set.
+        safe to repeat. After `max_runs` or the timeout, Conflict is raised. All reads of a run show
+        one instant. A read that cannot do so raises Conflict, which restarts the function. Any
+        other exception ends the transaction, and nothing is written.
 
         A transaction can use 512 keys and pages. Its ranges can cover 10,000 keys together.
         """

@@ -6,8 +6,8 @@ from typing import NamedTuple, TypeVar
 from ._attempt import Request
 from ._delivery import Delivery
 from ._io import Io
-from ._requests import PAGE_ROWS, page, rows_wanted
-from ._values import Item, Query, timeout_seconds, to_int
+from ._requests import page, page_rows, rows_wanted
+from ._values import Item, Query, timeout_seconds
 
 T = TypeVar("T")
 
@@ -48,7 +48,7 @@ class Caller(NamedTuple):
     async def scan(self, query: Query, limit: int | None,
                    page_size: int | None) -> AsyncIterator[Item]:
         wanted, cursor = rows_wanted(limit), None
-        largest = PAGE_ROWS if page_size is None else to_int(page_size, "page_size")
+        largest = page_rows(page_size)
         grows = limit is None and page_size is None and not _may_need_one_instant(query)
         size = _FIRST_PAGE_ROWS if grows else largest
         while wanted:

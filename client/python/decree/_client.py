@@ -11,7 +11,7 @@ from ._fork import PerProcess
 from ._io import AsyncIo, Io
 from ._lock import AsyncLock
 from ._renewer import Renewer
-from ._requests import Range
+from ._requests import Range, page_rows, rows_wanted
 from ._snapshot import AsyncSnapshot
 from ._transaction import AsyncTransaction, transact
 from ._values import Data, Duration, Item, Query, Result, to_bytes
@@ -99,21 +99,40 @@ class AsyncClient:
 
     async def scan(self, prefix: Data = "", *, start: Data = "", end: Data = "",
                    limit: int | None = None, reverse: bool = False, keys_only: bool = False,
-                   stale: bool = False, page_size: int | None = None,
+                   stale: bool = False, per_shard: bool = False, page_size: int | None = None,
                    timeout: float | None = None) -> AsyncIterator[Item]:
         """Yields up to `limit` items in key order, from `start` up to but excluding `end`.
 
-        For one instant, use snapshot(). With `keys_only`, the values are empty. `timeout` is
-        per page. A page has 1,000 items by default. With only a `start`, the first are smaller.
+        They show one instant. Beyond one page of 1,000 items that takes a snapshot, so pass a
+        `limit` instead of leaving the loop early. With `per_shard`, each shard and page has an
+        instant of its own. With `keys_only`, the values are empty. `timeout` is per page.
         """
-        query = Range(prefix, start, end).query(stale=stale, reverse=reverse, keys_only=keys_only)
-        async for item in self._caller.within(timeout).scan(query, limit, page_size):
-            yield item
+        keys, caller = Range(prefix, start, end), self._caller.within(timeout)
+        query = keys.query(stale=stale, per_shard=per_shard, reverse=reverse, keys_only=keys_only)
+        if stale or per_shard:
+            async for item in caller.scan(query, limit, page_size):
+                yield item
+            return
+        wanted, size = rows_wanted(limit), page_rows(page_size)
+        if not wanted:
+            return
+        first = await caller.call(_requests.page(query, None, min(wanted, size)))
+        if first.cursor is None or len(first.items) == wanted:
+            for item in first.items:
+                yield item
+            return
+        # No later snapshot could agree with items that were yielded, so the scan starts again.
+        async with AsyncSnapshot(caller, self._renewer, keys.common_prefix(), None, None,
+                                 narrow=True) as snapshot:
+            query.update(prefix=keys.common_prefix() or None, snapshot=snapshot.id)
+            async for item in caller.scan(query, limit, size):
+                yield item
 
     async def count(self, prefix: Data = "", *, start: Data = "", end: Data = "",
-                    stale: bool = False, timeout: float | None = None) -> int:
-        """Counts the keys of a range. Inside a transaction, use the transaction's own count()."""
-        query = Range(prefix, start, end).query(stale=stale)
+                    stale: bool = False, per_shard: bool = False,
+                    timeout: float | None = None) -> int:
+        """Counts the keys of a range at one instant. A transaction has its own count()."""
+        query = Range(prefix, start, end).query(stale=stale, per_shard=per_shard)
         return (await self._caller.within(timeout).call(_requests.count(query)))[0]
 
     async def delete_prefix(self, prefix: Data, *, timeout: float | None = None) -> int:

@@ -1,5 +1,6 @@
 """The requests that clients, transactions and locks share."""
 import json
+import os
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from urllib.parse import quote
@@ -24,11 +25,16 @@ class Range:
         below_end = not self._end or key < self._end
         return key.startswith(self._prefix) and self._start <= key and below_end
 
-    def query(self, *, stale: bool = False, **flags: bool) -> Query:
+    def query(self, *, stale: bool = False, per_shard: bool = False, **flags: bool) -> Query:
         query: Query = {name: "true" for name, is_set in flags.items() if is_set}
         query.update(prefix=self._prefix or None, start=self._start or None, end=self._end or None,
-                     consistency="stale" if stale else None)
+                     consistency="stale" if stale else "per_shard" if per_shard else None)
         return query
+
+    def common_prefix(self) -> bytes:
+        """The longest prefix that all its keys have."""
+        of_bounds = os.path.commonprefix([self._start, self._end]) or b""
+        return of_bounds if of_bounds.startswith(self._prefix) else self._prefix
 
 
 @dataclass
@@ -42,6 +48,10 @@ def rows_wanted(limit: int | None) -> int:
     if limit is not None and to_number(limit, "limit") < 0:
         raise ValueError(f"limit must not be negative, but is {limit}")
     return 2**62 if limit is None else limit
+
+
+def page_rows(page_size: int | None) -> int:
+    return PAGE_ROWS if page_size is None else to_int(page_size, "page_size")
 
 
 def key_path(key: Data) -> str:
@@ -67,6 +77,29 @@ def get(key: bytes, stale: bool = False) -> Request[Item | None]:
 
     return Request("GET", key_path(key), parse, {"consistency": "stale" if stale else None},
                    recover=recover)
+
+
+def get_with_shard(key: bytes) -> Request[tuple[Item | None, str | None]]:
+    """An absent key has no shard."""
+    plain = get(key)
+
+    def parse(response: Response) -> tuple[Item | None, str | None]:
+        return plain.parse(response), response.headers.get("decree-shard")
+
+    def recover(error: Error) -> tuple[None, None]:
+        if error.code != "not_found":
+            raise error
+        return None, None
+
+    return Request("GET", key_path(key), parse, recover=recover)
+
+
+def versions() -> Request[dict[str, int]]:
+    """A version that each shard has reached. They only save work, so a refusal gives none."""
+    def parse(response: Response) -> dict[str, int]:
+        return {shard: int(version) for shard, version in response.json()["versions"].items()}
+
+    return Request("GET", "/v1/versions", parse, recover=lambda _: {})
 
 
 def put(key: Data, value: Data, ttl: Duration | None, if_version: int | None,

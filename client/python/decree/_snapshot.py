@@ -1,7 +1,8 @@
 """Reads as of one instant."""
 import contextlib
 import time
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Awaitable
+from typing import Any
 from urllib.parse import quote
 
 from . import _fork, _requests
@@ -26,8 +27,10 @@ class AsyncSnapshot:
     """
 
     def __init__(self, caller: Caller, renewer: _fork.PerProcess[Renewer], prefix: bytes,
-                 ttl: Duration | None, timeout: float | None) -> None:
+                 ttl: Duration | None, timeout: float | None, narrow: bool = False) -> None:
+        """With `narrow`, a token with a longer prefix gets a snapshot of that."""
         self._caller, self._taker, self._prefix = caller, caller.within(timeout), prefix
+        self._narrow = narrow
         self._query: Query = {"prefix": prefix or None, "ttl": format_duration(ttl)}
         self._renewer, self._ttl = renewer, _DEFAULT_TTL_S if ttl is None else ttl
         self._id: str | None = None
@@ -37,9 +40,12 @@ class AsyncSnapshot:
     async def __aenter__(self) -> "AsyncSnapshot":
         if self._id is not None:
             raise RuntimeError("the snapshot has already been taken")
-        self._id = await self._taker.call(Request(
-            "POST", "/v1/snapshots", lambda response: str(response.json()["id"]), self._query,
-            body=b""))
+        try:
+            self._id = await self._take(self._query)
+        except Error as error:
+            if not self._narrow or error.status != 403:
+                raise
+            self._id = await self._take({**self._query, "narrow": "true"})
         self._process = _fork.process()
         self._lease = self._renewer.get().add(self._renewal, ttl_seconds(self._ttl))
         if self._caller.delivery.closed:  # Meanwhile.
@@ -87,9 +93,15 @@ class AsyncSnapshot:
         request = _requests.count(self._range(prefix, start, end))
         return (await self._caller.within(timeout).call(request))[0]
 
-    def _renewal(self) -> Steps[Item | None]:
+    def _take(self, query: Query) -> Awaitable[str]:
+        return self._taker.call(Request(
+            "POST", "/v1/snapshots", lambda response: str(response.json()["id"]), query, body=b""))
+
+    def _renewal(self) -> Steps[object]:
         """Any read renews all parts. This key is unlikely to exist, so no value is sent."""
-        request = _requests.get((self._prefix + b"\xff renewal")[:_MAX_KEY_BYTES])
+        request: Request[Any] = _requests.get((self._prefix + b"\xff renewal")[:_MAX_KEY_BYTES])
+        if self._narrow:  # The key may be outside the snapshot, whereas a range is narrowed too.
+            request = _requests.count(Range(self._prefix, "", b"\0").query())
         request.query["snapshot"], request.urgent = self.id, True
         return self._caller.delivery.send(request, time.monotonic() + _RENEWAL_S)
 

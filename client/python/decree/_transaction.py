@@ -1,4 +1,5 @@
 """Optimistic transactions: a run buffers its writes, and one batch checks its reads and commits."""
+import asyncio
 import inspect
 import re
 import time
@@ -12,11 +13,12 @@ from ._caller import Caller
 from ._errors import ConditionFailed, Conflict, Error, Refused
 from ._requests import PAGE_ROWS, Page, Range, rows_wanted
 from ._steps import pauses, sleep
-from ._values import Data, Duration, Item, format_duration, to_bytes, to_number
+from ._values import Data, Duration, Item, Result, format_duration, to_bytes, to_number
 
 T = TypeVar("T")
 
 _MAX_OPS = 512
+_FEW_READS = 8  # Up to here, checking each read costs less than asking all shards for versions.
 _COUNTER_VALUES = range(-2**63, 2**63)
 
 
@@ -24,6 +26,16 @@ _COUNTER_VALUES = range(-2**63, 2**63)
 class _Write:
     item: Item | None  # None deletes the key.
     ttl: str | None = None
+
+
+def _check_range(token: str | None) -> op.Op:
+    return op.Op({"op": "check_range", "token": token})
+
+
+def _require_size(ops: int) -> None:
+    if ops > _MAX_OPS:
+        raise Refused(f"the transaction uses {ops} keys and pages; the limit is {_MAX_OPS}, so "
+                      "divide it into several transactions", "too_large")
 
 
 class _Overlay:
@@ -58,7 +70,10 @@ class _Overlay:
 
 
 class AsyncTransaction:
-    """One run of the function given to transact(). Its reads see its own writes."""
+    """One run of the function given to transact(). Its reads see its own writes.
+
+    They all show one instant. A read that cannot do so raises Conflict, which restarts the run.
+    """
 
     def __init__(self, caller: Caller) -> None:
         self._caller = caller
@@ -66,6 +81,12 @@ class AsyncTransaction:
         self._range_tokens: set[str | None] = set()
         self._writes: dict[bytes, _Write] = {}
         self._read_error: Error | None = None
+        self._conflicted = False
+        # All reads show one instant (docs/internals/consistent-reads.md). Tasks that read together
+        # take turns to move that instant, and to add their reads.
+        self._turn = asyncio.Lock()
+        self._instant = 0  # How often it has moved.
+        self._versions: dict[str, int] | None = None  # By shard, from before that instant.
         self._adds: list[Coroutine[Any, Any, int]] = []
         self._ended = False
 
@@ -125,7 +146,7 @@ class AsyncTransaction:
                 # Because of the run's own writes, the token covers more than the caller will see.
                 page = await self._read(_requests.page(query, cursor, needed))
                 items = own.merge(page)[:wanted]
-            self._range_tokens.add(page.range_token)
+            await self._add_range(page.range_token)
             for item in items:
                 yield replace(item, value=b"") if keys_only else item
             if page.cursor is None:
@@ -138,7 +159,7 @@ class AsyncTransaction:
         keys = Range(prefix, start, end)
         query = keys.query(range_token=True)
         total, token = await self._read(_requests.count(query))
-        self._range_tokens.add(token)
+        await self._add_range(token)
         for key, write in list(self._writes.items()):
             if key in keys:
                 total += (write.item is not None) - (await self._stored(key) is not None)
@@ -160,14 +181,57 @@ class AsyncTransaction:
             raise RuntimeError("the transaction has ended; use it only inside its function")
 
     async def _stored(self, key: bytes) -> Item | None:
-        if key not in self._reads:
-            # Tasks that read a key together must all see the version that the commit checks.
-            self._reads.setdefault(key, await self._read(_requests.get(key)))
+        if key in self._reads:
+            return self._reads[key]
+        if 0 < len(self._reads) + len(self._range_tokens) < _FEW_READS:
+            async with self._turn:
+                if key not in self._reads:
+                    found = (await self._validate(op.get(key)))[-1]
+                    self._reads[key] = None if found.value is None else Item(
+                        key, found.value, found.version, found.expires_at)
+            return self._reads[key]
+        instant = self._instant
+        item, shard = await self._read(_requests.get_with_shard(key))
+        async with self._turn:
+            if key not in self._reads:  # Tasks must all see the version that the commit checks.
+                reached = (self._versions or {}).get(shard or "", 0)
+                if not (item and item.version <= reached and instant == self._instant):
+                    await self._admit(op.check(key, item.version if item else 0))
+                self._reads[key] = item
         return self._reads[key]
 
-    async def _read(self, request: Request[T]) -> T:
+    async def _add_range(self, token: str | None) -> None:
+        async with self._turn:
+            await self._admit(_check_range(token))
+            self._range_tokens.add(token)
+
+    async def _admit(self, check: op.Op) -> None:
+        """Moves the instant to where a new read holds too."""
+        if self._reads or self._range_tokens:
+            await self._validate(check)
+        self._instant += 1
+
+    async def _validate(self, also: op.Op) -> list[Result]:
+        if self._versions is None and len(self._reads) >= _FEW_READS:
+            self._versions = await self._read(_requests.versions())
+        checks = [_check_range(token) for token in self._range_tokens] + [
+            op.check(key, item.version if item else 0) for key, item in self._reads.items()]
         try:
+            return await self._read(_requests.batch([*checks, also]), len(checks) + 1)
+        finally:
+            self._instant += 1
+
+    async def _read(self, request: Request[T], ops: int = 0) -> T:
+        if self._read_error:
+            raise self._read_error
+        try:
+            _require_size(ops)
             result = await self._caller.call(request)
+        except ConditionFailed:
+            self._conflicted = True
+            self._read_error = Conflict("another writer has changed what the transaction read; "
+                                        "its function runs again", "conflict")
+            raise self._read_error from None
         except Error as error:
             self._read_error = self._read_error or error
             raise
@@ -177,7 +241,7 @@ class AsyncTransaction:
     def _ops(self) -> list[op.Op]:
         """One operation per key and page: a write carries the condition of its own read."""
         versions = {key: item.version if item else 0 for key, item in self._reads.items()}
-        ops = [op.Op({"op": "check_range", "token": token}) for token in self._range_tokens]
+        ops = [_check_range(token) for token in self._range_tokens]
         for key, write in self._writes.items():
             version = versions.pop(key, None)
             ops.append(op.put(key, write.item.value, ttl=write.ttl, if_version=version)
@@ -186,12 +250,12 @@ class AsyncTransaction:
 
     async def _commit(self) -> bool:
         """Returns False if something that the run read has changed."""
+        if self._conflicted:
+            return False
         if self._read_error:  # The function may have caught it, but the read cannot be checked.
             raise self._read_error
         ops = self._ops()
-        if len(ops) > _MAX_OPS:
-            raise Refused(f"the transaction uses {len(ops)} keys and pages; the limit is "
-                          f"{_MAX_OPS}, so divide it into several transactions", "too_large")
+        _require_size(len(ops))
         try:
             if ops:
                 await self._caller.call(_requests.batch(ops))
@@ -210,9 +274,7 @@ async def transact(caller: Caller, function: Callable[[AsyncTransaction], Awaita
         try:
             result = await transaction._run(function)
         except Exception:
-            # Reads of different moments may have caused the exception, so they are checked too.
-            transaction._writes.clear()
-            if await transaction._commit():
+            if not transaction._conflicted:
                 raise
         else:
             if await transaction._commit():

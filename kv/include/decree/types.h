@@ -28,8 +28,12 @@ struct Value {                                                      // what a re
 };
 
 enum class Consistency : std::uint8_t {  // what a read may miss
-  kLinearizable = 0,                     // the read sees every write acknowledged before it began
-  kStale = 1,                            // any replica answers from what it has applied
+  // The read shows one instant, and sees every write that was acknowledged before it began.
+  kLinearizable = 0,
+  kStale = 1,  // any replica answers from what it has applied
+  // It sees those writes too. But a read of several keys may show each shard, and each page, at an
+  // instant of its own. That saves a round trip, and never takes a snapshot.
+  kPerShard = 2,
 };
 
 // How long a call may take when neither it nor its client says otherwise.

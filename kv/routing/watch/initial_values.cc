@@ -13,7 +13,7 @@
 namespace decree {
 
 InitialValues::InitialValues(const WatchScope& scope, Positions positions, WallMs latest_ms)
-    : range_{.prefix = scope.text},
+    : range_{.prefix = scope.text, .consistency = Consistency::kPerShard},
       positions_(std::move(positions)),
       one_key_(scope.kind != WatchScope::Kind::kPrefix),
       latest_ms_(DECREE_BUG(SYNCED_BEFORE_OLD_EVENTS) ? 0 : latest_ms) {

@@ -66,7 +66,8 @@ enum decree_flag {
   DECREE_ACCEPT_LOSS = 128,  // restore: accept a partial backup; recover: perform it
   DECREE_OVERWRITE = 256,    // restore of a prefix: replace existing keys
   DECREE_FULL = 512,         // backup: share no files with an earlier one
-  DECREE_TAKE_OVER = 1024    // backup: the location's newest one may be another cluster's
+  DECREE_TAKE_OVER = 1024,   // backup: the location's newest one may be another cluster's
+  DECREE_PER_SHARD = 2048    // read, scan: each shard and page may show an instant of its own
 };
 
 typedef struct decree_t decree_t;                    // an embedded store, or a client of a cluster
@@ -96,7 +97,7 @@ typedef struct decree_row_t decree_row_t;  // see the struct
 struct decree_read_options_t {
   size_t struct_size;   // sizeof this struct
   uint32_t timeout_ms;  // 0: the connection's timeout, by default 2 s
-  uint32_t flags;       // DECREE_STALE
+  uint32_t flags;       // DECREE_STALE or DECREE_PER_SHARD
 };
 typedef struct decree_read_options_t decree_read_options_t;  // see the struct
 
@@ -116,7 +117,7 @@ typedef struct decree_write_options_t decree_write_options_t;  // see the struct
 struct decree_scan_options_t {
   size_t struct_size;   // sizeof this struct
   uint32_t timeout_ms;  // for each page; 0: the connection's timeout
-  uint32_t flags;       // DECREE_REVERSE, DECREE_KEYS_ONLY, DECREE_STALE
+  uint32_t flags;       // DECREE_REVERSE, DECREE_KEYS_ONLY, DECREE_STALE or DECREE_PER_SHARD
   const char* prefix;   // only keys that start with it
   size_t prefix_size;   // 0: any key
   const char* start;    // only keys at or above it

@@ -15,6 +15,7 @@
 #include "server/net/http/handlers/http_session.h"
 #include "server/net/http/handlers/http_snapshot.h"
 #include "server/net/http/handlers/http_ui.h"
+#include "server/net/http/handlers/http_versions.h"
 #include "server/net/http/handlers/http_watch.h"
 #include "server/net/http/http_cors.h"
 #include "server/net/http/http_target.h"
@@ -91,7 +92,7 @@ std::string NarrowBody(std::string_view allowed, RpcRequest& request) {
   return {};
 }
 
-// Not narrowed, because the ID would then cover less than its taker believes.
+// Not narrowed unasked, because the ID would then cover less than its taker believes.
 template <class Request>
 std::string WhyNotSnapshot(std::string_view allowed, const RpcRequest& request) {
   const auto body = Decode<Request>(request.body);
@@ -154,7 +155,8 @@ Role Needed(const RpcRequest& request) {
 
 bool IsData(std::string_view path) {
   return path.starts_with(kKvPrefix) || path == kScanPath || path == kWatchPath ||
-         path == kBatchPath || path == kSessionsPath || IsSnapshotPath(path);
+         path == kBatchPath || path == kSessionsPath || path == kVersionsPath ||
+         IsSnapshotPath(path);
 }
 
 bool Narrow(std::string_view allowed, std::string* prefix) {
@@ -259,8 +261,11 @@ std::string WhyNot(const Access& access, RpcRequest& request) {
       return NarrowBody<WatchRequest>(access.prefix, request);
     case Method::kSubscribe:
       return NarrowBody<SubscribeRequest>(access.prefix, request);
-    case Method::kTakeReadSnapshot:
-      return WhyNotSnapshot<TakeReadSnapshot>(access.prefix, request);
+    case Method::kTakeReadSnapshot: {
+      const auto take = DecodeRequest<Method::kTakeReadSnapshot>(request);
+      return take && *take->narrow ? NarrowBody<TakeReadSnapshot>(access.prefix, request)
+                                   : WhyNotSnapshot<TakeReadSnapshot>(access.prefix, request);
+    }
     case Method::kReleaseReadSnapshot:
       return WhyNotSnapshot<ReleaseReadSnapshot>(access.prefix, request);
     case Method::kWrite:

@@ -15,6 +15,7 @@
 #include "server/net/http/handlers/http_scan.h"
 #include "server/net/http/handlers/http_snapshot.h"
 #include "server/net/http/handlers/http_ui.h"
+#include "server/net/http/handlers/http_versions.h"
 #include "server/net/http/handlers/http_watch.h"
 #include "server/net/http/handlers/openapi.h"
 #include "server/net/http/http_compress.h"
@@ -183,6 +184,7 @@ std::uint64_t HttpRoutes::Handle(std::size_t worker, HttpRequest&& request, Http
     if (path.starts_with(kKvPrefix)) return Key(worker, request, *target, std::move(done));
     if (path == kScanPath) return Scan(worker, request, *target, Signing(std::move(done)));
     if (path == kBatchPath) return Batch(worker, request, *target, Signing(std::move(done)));
+    if (path == kVersionsPath) return Versions(worker, request, *target, Signing(std::move(done)));
     if (IsSnapshotPath(path)) return Snapshot(worker, request, *target, Signing(std::move(done)));
   }
   Route(worker, request, target, std::move(done));
@@ -316,6 +318,17 @@ std::uint64_t HttpRoutes::Snapshot(std::size_t worker, const HttpRequest& reques
                  [done = std::move(done)](const OperationResult& result) {
                    done(SnapshotResponse(result));
                  });
+}
+
+std::uint64_t HttpRoutes::Versions(std::size_t worker, const HttpRequest& request,
+                                   const Target& target, HttpDone done) {
+  Operation operation;
+  if (auto wrong = ParseVersionsRequest(request, target, &operation)) {
+    return Refuse(done, std::move(*wrong));
+  }
+  return door_.Operate(
+      worker, std::move(operation),
+      [done = std::move(done)](OperationResult&& result) { done(VersionsResponse(result)); });
 }
 
 void HttpRoutes::Watch(std::size_t worker, const HttpRequest& request, const Target& target,

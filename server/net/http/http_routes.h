@@ -41,6 +41,8 @@ class HttpRoutes {
                      HttpDone done);
   std::uint64_t Snapshot(std::size_t worker, const HttpRequest& request, const Target& target,
                          HttpDone done);
+  std::uint64_t Versions(std::size_t worker, const HttpRequest& request, const Target& target,
+                         HttpDone done);
   void Watch(std::size_t worker, const HttpRequest& request, const Target& target, HttpDone done);
   std::uint64_t Batch(std::size_t worker, HttpRequest& request, const Target& target,
                       HttpDone done);

@@ -34,6 +34,11 @@ class alignas(64) LocalShard {
   Pin Read() const { return state_.Read(); }  // null: the node has no voter
   // Check it after reading rows: a compaction may drop those that a split has given away.
   bool HasSplitSince(const ReadState& state) const { return depth_ != state.range.depth; }
+  // Whether this pinned state is still the shard's, under a lease. States that all pass with one
+  // `now`, read from the clock after they were pinned, belong to one instant.
+  bool IsCurrent(const ReadState& state, Instant now) const {
+    return state_.current() == &state && state.IsLatest() && state.MayAnswer({}, now);
+  }
 
   // A scan counts with its prefix.
   void CountDirect(const ReadState& state, Consistency consistency, std::string_view key) const;

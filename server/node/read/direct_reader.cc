@@ -29,7 +29,7 @@ struct PointRead {
   // The row may be later than the state. It was then written during this read, and had not expired.
   std::optional<ReadResult> Run(std::string_view key, std::uint64_t hash, bool may_block) const {
     if (!state || !Owns(key, hash)) return std::nullopt;
-    const bool strict = consistency == Consistency::kLinearizable;
+    const bool strict = consistency != Consistency::kStale;
     if (strict && !state->MayAnswer({.key = key}, now)) return std::nullopt;
     const bool time_is_latest = state->IsLatest();
     const auto mode =
@@ -57,22 +57,45 @@ struct LocatedKey {
   std::optional<ReadResult>* result;
 };
 
-// Starts again if a write comes between two of the keys, which are all of one shard.
-void ReadTogether(const LocalShard& shard, std::span<const LocatedKey> keys,
-                  Consistency consistency, Instant now) {
+// The keys of one shard.
+struct KeyGroup {
+  const LocalShard& shard;
+  std::span<const LocatedKey> keys;
+  LocalShard::Pin state = nullptr;  // from which they were all read; null: none was
+};
+
+// Starts again if a write comes between two of the keys.
+void ReadTogether(KeyGroup& group, Consistency consistency, Instant now) {
   for (int attempt = 0; attempt < kDirectReadAttempts; ++attempt) {
-    const PointRead read{shard, consistency, now};
+    PointRead read{group.shard, consistency, now};
     const auto succeeds = [&](const LocatedKey& one) {
       *one.result = read.Run(one.key, one.hash, false);
-      return *one.result && (keys.size() == 1 || read.state->IsLatest());
+      return *one.result && (group.keys.size() == 1 || read.state->IsLatest());
     };
-    if (std::ranges::all_of(keys, succeeds)) {
-      for (const LocatedKey& one : keys) shard.CountDirect(*read.state, consistency, one.key);
+    if (std::ranges::all_of(group.keys, succeeds)) {
+      group.state = std::move(read.state);
       return;
     }
     if (!read.state || read.state->IsLatest()) break;
   }
-  for (const LocatedKey& one : keys) one.result->reset();
+  group.state.reset();
+  for (const LocatedKey& one : group.keys) one.result->reset();
+}
+
+// Reads the groups again whose shards have moved on, until none has. False: they keep moving.
+bool AlignGroups(std::vector<KeyGroup>& groups, Executor& clock) {
+  for (int attempt = 0; attempt < kAlignAttempts; ++attempt) {
+    const Instant now = clock.Now();
+    bool aligned = true;
+    for (KeyGroup& group : groups) {
+      if (!group.state) return false;
+      if (group.shard.IsCurrent(*group.state, now)) continue;
+      aligned = false;
+      ReadTogether(group, Consistency::kLinearizable, now);
+    }
+    if (aligned) return true;
+  }
+  return false;
 }
 
 }  // namespace
@@ -98,7 +121,7 @@ std::optional<ReadResult> DirectReader::GetPinned(const PinnedViews* views,
 }
 
 MergedCursor DirectReader::NewCursor(const KeyRange& range, MergedCursor::Extent extent) const {
-  if (snapshot_ == nullptr) return {shards_, range, extent, clock_.Now()};
+  if (snapshot_ == nullptr) return {shards_, range, extent, clock_};
   return {UseSnapshot(), *snapshot_, range, extent};
 }
 
@@ -129,6 +152,7 @@ std::vector<std::optional<ReadResult>> DirectReader::GetMany(std::span<const std
   }
   std::ranges::sort(located, {}, &LocatedKey::hash);
   const Instant now = clock_.Now();
+  std::vector<KeyGroup> groups;
   // By the shard's range, since Locate may change its guess between two keys.
   for (auto first = located.begin(), end = first; first != located.end(); first = end) {
     const LocalShard& shard = *shards_.Locate(first->hash);
@@ -139,7 +163,21 @@ std::vector<std::optional<ReadResult>> DirectReader::GetMany(std::span<const std
     while (end != located.end() && owned.Contains(end->hash)) ++end;
     // The replica has appeared only after an earlier key of its shard was passed over.
     if (first != located.begin() && owned.Contains(first[-1].hash)) continue;
-    ReadTogether(shard, {first, end}, consistency, now);
+    groups.push_back({shard, {first, end}});
+    ReadTogether(groups.back(), consistency, now);
+  }
+  if (consistency == Consistency::kLinearizable) {
+    const bool all_read =
+        std::ranges::all_of(rows, [](const auto& row) { return row.has_value(); });
+    if (!all_read || (groups.size() > 1 && !AlignGroups(groups, clock_))) {
+      return std::vector<std::optional<ReadResult>>(keys.size());
+    }
+  }
+  for (const KeyGroup& group : groups) {
+    if (!group.state) continue;
+    for (const LocatedKey& one : group.keys) {
+      group.shard.CountDirect(*group.state, consistency, one.key);
+    }
   }
   return rows;
 }
@@ -165,11 +203,13 @@ std::optional<bool> DirectReader::Scan(KeyRange range, const RowVisitor& visit) 
   return cursor.Finish() ? std::optional(!cursor.Valid()) : std::nullopt;
 }
 
-// In pages, so that no replica stays pinned for long.
+// In pages, so that no replica stays pinned for long. They show one instant if no row is written.
 std::optional<std::uint64_t> DirectReader::Count(KeyRange range) const {
   NarrowToTag(range);
+  std::optional<MergedCursor::Contents> counted;
   for (std::uint64_t count = 0;;) {
     MergedCursor cursor = NewCursor(range, MergedCursor::Extent::kWholeRange);
+    if (counted && *counted != cursor.contents()) return std::nullopt;
     for (; cursor.Valid(); cursor.Next()) {
       count += cursor.expired() ? 0 : 1;
       if (cursor.visited_bytes() > kCountedBytesPerCursor) break;
@@ -177,6 +217,9 @@ std::optional<std::uint64_t> DirectReader::Count(KeyRange range) const {
     if (!cursor.Finish()) return std::nullopt;
     if (!cursor.Valid()) return count;
     range.after = cursor.key();
+    if (snapshot_ == nullptr && range.consistency == Consistency::kLinearizable) {
+      counted = cursor.contents();
+    }
   }
 }
 

@@ -32,7 +32,8 @@ class DirectReader {
 
   // An absent key has version 0.
   std::optional<ReadResult> Get(std::string_view key, Consistency consistency) const;
-  // One entry per key. The keys of a shard are read from one state, or not at all.
+  // One entry per key. The keys of a shard are read from one state, or not at all. With
+  // kLinearizable, the same holds for all keys together.
   std::vector<std::optional<ReadResult>> GetMany(std::span<const std::string> keys,
                                                  Consistency consistency) const;
   // The range must be within its limits. Visits one page, and returns whether it is the last.

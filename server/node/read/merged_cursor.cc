@@ -29,17 +29,20 @@ struct MergedCursor::Source {
 };
 
 MergedCursor::MergedCursor(const LocalShards& shards, const KeyRange& range, Extent extent,
-                           Instant now)
+                           Executor& clock)
     : keys_(RemainingKeys(range)),
       bounds_(keys_),
       order_{range.reverse},
       consistency_(range.consistency),
-      now_(now) {
+      now_(clock.Now()) {
   failed_ = !FindSources(shards, range);
   ChooseCaching(range.limit, extent, sources_.size());
+  if (failed_ || bounds_.from >= bounds_.until) return;
+  const auto opens = [&](const auto& source) { return Open(*source, range.limit); };
+  failed_ = !std::ranges::all_of(sources_, opens) || !Align(range.limit, clock);
   for (const std::unique_ptr<Source>& source : sources_) {
-    failed_ = failed_ || !Open(*source, range.limit);
     if (failed_) return;
+    source->cursor->Seek(start());
     Push(*source);
   }
   CheckFirstRow();
@@ -106,19 +109,45 @@ bool MergedCursor::MayAnswer(const ReadState& state, const ReadFootprint& read) 
 }
 
 bool MergedCursor::Open(Source& source, std::size_t rows) const {
-  if (bounds_.from >= bounds_.until) return true;
-  const ShardRange owned = source.state->range;
   for (int attempt = 1;; ++attempt) {
     NewCursor(source, rows);
-    if (source.state->IsLatest()) break;
-    source.cursor.reset();
-    source.view.reset();
-    source.state = source.shard->Read();
-    if (attempt == kDirectReadAttempts || !source.state || source.state->range != owned)
-      return false;
+    if (source.state->IsLatest()) return true;
+    if (attempt == kDirectReadAttempts || !Repin(source)) return false;
   }
-  source.cursor->Seek(start());
-  return true;
+}
+
+// Takes the shard's latest state. False: the replica has gone or split.
+bool MergedCursor::Repin(Source& source) {
+  const ShardRange owned = source.state->range;
+  source.cursor.reset();
+  source.view.reset();
+  source.state = source.shard->Read();
+  return source.state && source.state->range == owned;
+}
+
+// Opens the sources again whose shards have moved on, until none has. False: they keep moving.
+bool MergedCursor::Align(std::size_t rows, Executor& clock) {
+  if (consistency_ != Consistency::kLinearizable || sources_.size() == 1) return true;
+  for (int attempt = 0; attempt < kAlignAttempts; ++attempt) {
+    const Instant now = clock.Now();
+    bool aligned = true;
+    for (const std::unique_ptr<Source>& source : sources_) {
+      if (source->shard->IsCurrent(*source->state, now)) continue;
+      aligned = false;
+      if (!Repin(*source) || !Open(*source, rows)) return false;
+    }
+    if (aligned) return true;
+  }
+  return false;
+}
+
+MergedCursor::Contents MergedCursor::contents() const {
+  Contents contents;
+  for (const std::unique_ptr<Source>& source : sources_) {
+    const ReadState* state = source->state.get();
+    if (state != nullptr) contents.emplace_back(state->rows, state->epoch, state->rows_version);
+  }
+  return contents;
 }
 
 void MergedCursor::NewCursor(Source& source, std::size_t rows) const {
@@ -151,7 +180,6 @@ struct MergedCursor::Follows {
 
 // Does nothing if the source has no further row in the range.
 void MergedCursor::Push(Source& source) {
-  if (!source.cursor) return;
   if (!source.cursor->Valid()) {
     failed_ = !source.cursor->status();
     return;

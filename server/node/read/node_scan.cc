@@ -73,7 +73,7 @@ class ScanService::NodeScan : public std::enable_shared_from_this<NodeScan> {
             .max_read_bytes = ReadBytesLeft(),
             .keys_only = request_.keys_only,
             .reverse = request_.reverse,
-            .with_sum = *request_.with_sum,
+            .with_sum = request_.extras->with_sum,
             .is_merged = is_merged};
   }
 
@@ -89,6 +89,8 @@ class ScanService::NodeScan : public std::enable_shared_from_this<NodeScan> {
     scan.end = {self, order.reverse ? &order.Later(request_.end, position.start) : &request_.end};
     scan.page = std::make_shared<ShardPage>();
     scan.owner = self;
+    const std::vector<StampedRead>& confirm = request_.extras->stamps->confirm;
+    if (!confirm.empty()) scan.confirm = &confirm[index];
     RpcReply done = [self, index, page = scan.page](RpcResponse response) {
       self->OnPage(index, std::move(response), *page);
     };
@@ -134,7 +136,7 @@ class ScanService::NodeScan : public std::enable_shared_from_this<NodeScan> {
         self->Scan(index, self->Bounds(), *self->reread_end_);
       });
     }
-    response_.body = Encode(merge_.TakeResult());
+    response_.body = Encode(merge_.TakeResult(request_.extras->stamps->wanted));
     std::exchange(reply_, nullptr)(std::move(response_));
   }
 

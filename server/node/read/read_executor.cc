@@ -35,13 +35,15 @@ Result<ReadResult> TryReadKey(const RowSource& rows, const ReadRequest& request)
 
 // Fills in the scan's page, and returns an empty body. `cut` is a copy of the scan's.
 Result<std::string> ReadPart(const store::RowView& view, const ShardScan& scan,
-                             std::string_view cut, ShardTime time, store::ReadMode mode) {
+                             std::string_view cut, ShardTime time, ReadStamp stamp,
+                             store::ReadMode mode) {
   store::PageBounds bounds = scan.bounds;
   bounds.end = *scan.end;
   (bounds.reverse ? bounds.start : bounds.end) = cut;
   Result<ShardPage> page = scan.count_only ? store::CountPage(view, bounds, time.now, mode)
                                            : store::ReadPage(view, bounds, time, mode);
   if (!page) return page.error();
+  page->stamp = stamp;
   *scan.page = *std::move(page);
   return std::string();
 }
@@ -76,14 +78,18 @@ void ReadExecutor::Execute(const RowSource& rows, const ReadRequest& request, Rp
 // All keys come from one state: one turn of the worker, or one view.
 void ReadExecutor::Execute(const RowSource& rows, const ReadManyRequest& request,
                            RpcReply&& reply) {
-  const ShardTime now = rows.time();
-  const Result<ReadManyResult> result = store::ReadKeys(NonBlockingGet(rows), request, now);
+  const auto read = [now = rows.time(), stamp = rows.stamp()](const auto& get,
+                                                              const ReadManyRequest& keys) {
+    Result<ReadManyResult> result = store::ReadKeys(get, keys, now);
+    if (result && *keys.with_stamp) *result->stamp = stamp;
+    return result;
+  };
+  const Result<ReadManyResult> result = read(NonBlockingGet(rows), request);
   if (!store::WouldBlock(result)) return reply(respond_(EncodeResult(result)));
   auto done = Defer(rows, std::move(reply));
   if (!done) return;
-  rows.ReadInBackground([done = std::move(done), request, now](const store::RowView& view) {
-    const auto get = [&view](std::string_view key) { return view.Get(key); };
-    done(EncodeResult(store::ReadKeys(get, request, now)));
+  rows.ReadInBackground([done = std::move(done), request, read](const store::RowView& view) {
+    done(EncodeResult(read([&view](std::string_view key) { return view.Get(key); }, request)));
   });
 }
 
@@ -137,12 +143,16 @@ void ReadExecutor::Execute(const RowSource& rows, const ScanRequest& request, Rp
 }
 
 void ReadExecutor::Execute(const RowSource& rows, const ShardScan& scan, RpcReply&& reply) {
+  if (scan.confirm != nullptr) {
+    scan.page->count = rows.MayHaveChanged(scan.range(), *scan.confirm) ? 1 : 0;
+    return reply(respond_(std::string()));
+  }
   ShardScan part = scan;
   part.bounds.range = rows.range();
   part.bounds.first_expiry = rows.first_expiry();
-  auto read = [part = std::move(part), cut = *scan.cut, now = rows.time()](
+  auto read = [part = std::move(part), cut = *scan.cut, now = rows.time(), stamp = rows.stamp()](
                   const store::RowView& view, store::ReadMode mode) {
-    return ReadPart(view, part, cut, now, mode);
+    return ReadPart(view, part, cut, now, stamp, mode);
   };
   Scan(rows, scan.bounds.prefix, std::move(read), std::move(reply));
 }

@@ -32,6 +32,12 @@ struct ShardScan {
   Consistency consistency = Consistency::kLinearizable;
   // The result, if the response is kOk. Otherwise a read thread may still write to it.
   std::shared_ptr<ShardPage> page;
+  // Not null: it only confirms this read, which also belongs to `owner`.
+  const StampedRead* confirm = nullptr;
+
+  txn::ScanRange range() const {
+    return {std::string(bounds.prefix), std::string(bounds.start), *end};
+  }
 };
 
 // A read that looks at the replica itself, such as the pin of a view.

@@ -37,8 +37,14 @@ txn::AccessSet ReadSetOf(const ScanRequest& request) {
 }
 
 txn::AccessSet ReadSetOf(const ShardScan& scan) {
-  const store::PageBounds& bounds = scan.bounds;
-  return {.ranges = {{std::string(bounds.prefix), std::string(bounds.start), *scan.end}}};
+  txn::ScanRange range = scan.range();
+  if (scan.confirm != nullptr && DECREE_BUG(CONFIRMATION_IGNORES_LOCKS)) return {};
+  if (scan.confirm == nullptr || scan.confirm->keys.empty()) return {.ranges = {std::move(range)}};
+  txn::AccessSet access;
+  for (const std::string& key : scan.confirm->keys) {
+    if (range.Contains(key)) access.keys.push_back({key});
+  }
+  return access;
 }
 
 txn::AccessSet ReadSetOf(const ReplicaRead& read) {

@@ -30,6 +30,8 @@ class RowSource {
   virtual ShardRange range() const = 0;
   virtual std::uint64_t last_version() const = 0;
   virtual WallMs first_expiry() const = 0;  // at or before that of any key
+  ReadStamp stamp() const { return {last_version(), time().now}; }
+  virtual bool MayHaveChanged(const txn::ScanRange& range, const StampedRead& read) const = 0;
   // Whether one more read may wait for the disk beside `pending` others. Clients retry after their
   // timeout, so a slow disk needs a bound on its queue.
   virtual Status AdmitBackgroundRead(std::size_t pending) const = 0;
@@ -63,6 +65,9 @@ class LiveRows final : public RowSource {
   ShardRange range() const override;
   std::uint64_t last_version() const override { return kv_.facts().last_version; }
   WallMs first_expiry() const override { return kv_.FirstExpiry(); }
+  bool MayHaveChanged(const txn::ScanRange& range, const StampedRead& read) const override {
+    return kv_.MayHaveChanged(range, read);
+  }
   Status AdmitBackgroundRead(std::size_t pending) const override;
   store::StoredRow TryGet(std::string_view key) const override {
     return rows_.GetCached(key, store::ReadMode::kNonBlocking);
@@ -95,6 +100,9 @@ class PinnedRows final : public RowSource {
   ShardRange range() const override { return pinned_->range; }
   std::uint64_t last_version() const override { return pinned_->last_version; }
   WallMs first_expiry() const override { return pinned_->first_expiry; }
+  bool MayHaveChanged(const txn::ScanRange& /*range*/, const StampedRead& read) const override {
+    return read.stamp != stamp();
+  }
   Status AdmitBackgroundRead(std::size_t pending) const override;
   store::StoredRow TryGet(std::string_view key) const override {
     return pinned_->view->TryGet(key);

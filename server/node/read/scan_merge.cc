@@ -88,10 +88,13 @@ std::string ScanMerge::EndOfReread(std::size_t index) const {
   return std::string(end);
 }
 
-ScanShardsResult ScanMerge::TakeResult() {
+ScanShardsResult ScanMerge::TakeResult(bool with_stamps) {
   ScanShardsResult result{std::move(pages_)};
   result.PackExpiries();
-  for (const ShardPage& page : result.pages) result.sum->Add(page.sum);
+  for (const ShardPage& page : result.pages) {
+    result.totals->sum.Add(page.sum);
+    if (with_stamps) result.totals->stamps.push_back(page.stamp);
+  }
   return result;
 }
 

@@ -26,7 +26,7 @@ class ScanMerge {
   // Where that read stops: at the key of the next such page. Rows beyond it might be dropped.
   std::string EndOfReread(std::size_t index) const;
   std::size_t read_bytes() const { return read_bytes_; }  // of all pages that were added
-  ScanShardsResult TakeResult();
+  ScanShardsResult TakeResult(bool with_stamps);
 
  private:
   bool AwaitsReread(std::size_t index) const;

@@ -7,6 +7,7 @@
 #include "kv/api/implicit_session.h"
 #include "kv/api/limits.h"
 #include "kv/api/no_space.h"
+#include "kv/api/request_hash.h"
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
 
@@ -52,7 +53,8 @@ void CoordinatorService::Start(ReplicaHost& home, Duration timeout, PendingWrite
   if (home.replica().role() != consensus::Role::kLeader) return write.reply.Send(home.Redirect());
   const ShardId shard = home.key().shard;
   const CommandView& batch = *write.command;
-  const Sequence sequence{shard, batch.session.client, batch.session.sequence};
+  const Sequence sequence{shard, batch.session.client, batch.session.sequence,
+                          RequestHashOf(batch)};
   if (const auto running = by_sequence_.find(sequence); running != by_sequence_.end()) {
     SOMETIMES(transaction_joined_by_its_retry);
     return transactions_.at(running->second).replies.push_back(std::move(write.reply.callback));

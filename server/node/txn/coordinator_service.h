@@ -37,7 +37,8 @@ class CoordinatorService {
 
  private:
   using Id = std::uint64_t;
-  using Sequence = std::tuple<ShardId, std::uint64_t, std::uint64_t>;  // home, client, sequence
+  // Home, client, sequence and request hash.
+  using Sequence = std::tuple<ShardId, std::uint64_t, std::uint64_t, std::uint64_t>;
   struct Transaction {
     txn::Coordinator coordinator;
     std::vector<RpcReply> replies;  // of the request and its duplicates; empty once answered

@@ -62,6 +62,7 @@ class Worker::NodeCourier : public Courier {
   }
 
   NodeId self() const override { return worker_->node(); }
+  FormatLevel format_level() const override { return worker_->format_level(); }
 
   Duration DistanceOf(NodeId node) override {
     if (const NodeId relay = worker_->RelayFor(node))

@@ -114,7 +114,7 @@ PayloadHeader WritePipeline::HeaderOf(std::size_t commands, WallMs time_ms) {
   header.clock_offset_ms = clock().NewOffset();
   header.watch = watch_clock_.Stamp(time_ms);
   if (!kv_.facts().limits) *header.root_depth = context_.env().root_depth();
-  header.UseNewestFormat();
+  header.UseFormatOf(context_.env().format_level());
   if (kv_.HasExpiredKeys(time_ms)) {
     std::size_t expiring = 0;
     for (std::size_t i = 0; i < commands; ++i)

@@ -353,15 +353,15 @@ TEST_F(CommandsTest, AnExportGoesOnWhereItWasBrokenOff) {
     ASSERT_EQ(Run({"export", path}).exit, kExitOk);
     const std::string whole = Read(path);
     std::filesystem::remove(path);
-    File(name + ".part", whole.substr(0, whole.size() / 2));  // in the middle of a line
+    File(name + ".no-snapshot.part", whole.substr(0, whole.size() / 2));  // in the middle of a line
     for (auto& [key, value] : store_.rows) value = "new";
-    ASSERT_EQ(Run({"export", "--resume", path}).exit, kExitOk);
+    ASSERT_EQ(Run({"export", "--no-snapshot", "--resume", path}).exit, kExitOk);
     const std::string resumed = Read(path);
     const std::size_t kept = whole.rfind('\n', whole.size() / 2 - 1) + 1;
     EXPECT_EQ(resumed.substr(0, kept), whole.substr(0, kept)) << "read once";
     EXPECT_EQ(resumed.find("old", kept), std::string::npos);
     EXPECT_EQ(std::count(resumed.begin(), resumed.end(), '\n'), 3000);
-    EXPECT_FALSE(std::filesystem::exists(path + ".part"));
+    EXPECT_FALSE(std::filesystem::exists(path + ".no-snapshot.part"));
     for (auto& [key, value] : store_.rows) value = "old";
   }
 }

@@ -26,7 +26,7 @@ def _get(store, history, rng):
 
 def _export(store, history, rng):
     checks.check_export(store, history, rng.choice(("", *FAMILIES)),
-                        rng.choice(((), ("--snapshot",))))
+                        rng.choice(((), ("--no-snapshot",))))
 
 
 def _check(store, _history, _rng):

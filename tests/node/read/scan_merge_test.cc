@@ -20,7 +20,7 @@ class ScanMergeTest : public testing::Test {
   // Each page as its keys, then ">" and its next key.
   static std::string Describe(ScanMerge& merge) {
     std::string text;
-    for (const ShardPage& page : merge.TakeResult().pages) {
+    for (const ShardPage& page : merge.TakeResult(/*with_stamps=*/false).pages) {
       text += "[";
       for (const ScanRow& row : page.rows) text += row.key;
       text += (page.next ? ">" + *page.next : "") + "]";

@@ -105,7 +105,7 @@ TEST_F(PlacementMachineTest, OtherCommandsAndGarbageAreRefused) {
 
 TEST_F(PlacementMachineTest, APayloadOfAnUnknownFormatIsAnErrorThatChangesNothing) {
   std::string newer = EncodePayload({50, {}});
-  newer.front() = kLevel6PayloadFormat + 1;
+  newer.front() = kNewestPayloadFormat + 1;
   const std::string good = EncodePayload({50, {Placement(Bootstrap())}});
   const auto applied = machine_->Apply({At(Slot{1}, good), At(Slot{2}, newer)});
   ASSERT_FALSE(applied);

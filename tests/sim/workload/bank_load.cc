@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "kv/api/transaction.h"
+#include "kv/routing/key_scan.h"
 #include "kv/state/kv_rows.h"
 #include "kv/state/state_machine.h"
 #include "tests/sim/workload/operator.h"
@@ -38,7 +39,8 @@ BankLoad::BankLoad(TransactionClient& client, std::size_t accounts)
 }
 
 void BankLoad::StartAny() {
-  const std::uint64_t kind = client_.random().Below(12);
+  const std::uint64_t kind = client_.random().Below(15);
+  if (kind >= 12) return kind == 12 ? MoveVault() : kind == 13 ? CountVaults() : ReadAll();
   if (kind < 4) return TransferByAdds();
   if (kind < 6) return TransferByVersions();
   if (kind < 8) return CloseAccount();
@@ -123,14 +125,44 @@ void BankLoad::RewriteOneAccount() {
 }
 
 void BankLoad::ReadAll() {
-  client_.Send(BatchOfGets(accounts_), [this](const OperationResult& read) {
-    if (read.code != Errc::kOk) return;
+  const Operation read = DrawReadOf(accounts_, std::string(kAccountPrefix), client_.random());
+  client_.Send(read, [this, read](const OperationResult& result) {
     Amounts balances;
-    for (std::size_t i = 0; i < accounts_.size(); ++i) {
-      balances[accounts_[i]] = BalanceOf(read.command.values.at(i));
-    }
-    judge_.SawAll("a read-only batch", balances);
+    for (const auto& [key, row] : RowsOf(accounts_, read, result))
+      balances[key] = BalanceOf(row.value);
+    if (balances.empty()) return;
+    judge_.SawAll(read.range          ? "a page"
+                  : read.keys.empty() ? "a read-only batch"
+                                      : "a get of many",
+                  balances);
   });
+}
+
+// There is one vault, which moves between keys. The first move creates it.
+void BankLoad::MoveVault() {
+  const std::string to = "vault" + std::to_string(client_.random().Below(6));
+  client_.Send(BatchOfGets({"where"}), [this, to](const OperationResult& read) {
+    if (read.code != Errc::kOk) return;
+    const std::string& where = read.command.values.at(0);
+    const std::string from = where.substr(0, where.find(' '));
+    const std::string move = to + " " + std::to_string(client_.NextNumber());
+    std::vector<BatchOp> ops{
+        {.key = "where", .value = move, .condition = Unchanged(read.command.ops.at(0).version)},
+        {.key = to, .value = "in " + move}};
+    if (!from.empty() && from != to) ops.push_back({.kind = BatchOpKind::kDelete, .key = from});
+    client_.Send(BatchOf(std::move(ops)), [this](const OperationResult& moved) {
+      has_vault_ = has_vault_ || moved.code == Errc::kOk;
+    });
+  });
+}
+
+void BankLoad::CountVaults() {
+  client_.Send(ToOperation({.prefix = "vault"}, {}, OperationKind::kCount),
+               [this, existed = has_vault_](const OperationResult& counted) {
+                 if (counted.code != Errc::kOk || counted.count == 1) return;
+                 if (counted.count == 0 && !existed) return;
+                 client_.world().Fail("a count found " + std::to_string(counted.count) + " vaults");
+               });
 }
 
 void BankLoad::StartAudit() {

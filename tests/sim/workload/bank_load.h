@@ -49,6 +49,8 @@ class BankLoad {
   void CloseAccount();
   void RewriteOneAccount();
   void ReadAll();
+  void MoveVault();
+  void CountVaults();
 
   void AskEveryShard(const Backup& backup, const std::function<Operation(ShardAtDepth)>& request,
                      const Continuation& done);
@@ -67,6 +69,7 @@ class BankLoad {
   BankJudge judge_;
   std::vector<std::string> accounts_;
   bool backing_up_ = false;
+  bool has_vault_ = false;
   std::uint64_t backups_judged_ = 0;
   std::uint64_t audits_judged_ = 0;
   std::uint64_t copies_judged_ = 0;  // backups of files

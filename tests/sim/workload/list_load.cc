@@ -87,19 +87,22 @@ void ListLoad::Commit(std::size_t index, const Rows& rows) {
 
 void ListLoad::Read(const std::vector<std::string>& keys,
                     const std::function<void(const Rows&)>& then) {
-  Operation read = keys.size() > 1 ? BatchOfGets(keys) : Operation{.key = keys.front()};
+  Operation read =
+      keys.size() > 1 ? DrawReadOf(keys, "list", client_.random()) : Operation{.key = keys.front()};
   if (keys.size() == 1 && client_.random().Chance(0.3)) {
     read.kind = OperationKind::kScan;
     AimAt(read, read.key, client_.cluster().ranges());
     read.scan.prefix = std::exchange(read.key, {});
   }
-  client_.Send(read, [this, read, then, index = Begin("read")](const OperationResult& result) {
-    const bool absent = read.kind == OperationKind::kGet && result.code == Errc::kNotFound;
-    if (result.code != Errc::kOk && !absent) return;
-    const Rows rows = RowsRead(read, result);
-    Commit(index, rows);
-    then(rows);
-  });
+  client_.Send(
+      read, [this, keys, read, then, index = Begin("read")](const OperationResult& result) {
+        const bool absent = read.kind == OperationKind::kGet && result.code == Errc::kNotFound;
+        if (result.code != Errc::kOk && !absent) return;
+        const Rows rows = keys.size() > 1 ? RowsOf(keys, read, result) : RowsRead(read, result);
+        if (rows.empty()) return;
+        Commit(index, rows);
+        then(rows);
+      });
 }
 
 // Appends to some of the lists that were read, checks the others, and perhaps reads one more.

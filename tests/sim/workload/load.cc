@@ -61,8 +61,11 @@ void ScanAllShards(Operation& operation, std::size_t max_bytes, bool reverse = f
   operation.range = std::make_shared<const KeyRange>(std::move(range));
 }
 
-// An answer may end early.
+// A split may have parted the keys, so that only some have failed.
 void MakePage(const std::vector<std::string>& keys, OperationResult& result) {
+  if (!result.key_errors.empty()) {
+    result = FailedOperation(Error(result.key_errors.begin()->second));
+  }
   std::vector<ReadResult>& rows = result.many.rows;
   for (std::size_t i = 0; i < std::min(rows.size(), keys.size()); ++i) {
     if (rows[i].version == 0) continue;
@@ -341,7 +344,7 @@ Operation Load::DrawMany() {
     operation.keys = KeysOf(cluster_.ranges().Locate(key));
     std::sort(operation.keys.begin(), operation.keys.end());
   }
-  operation.shard = cluster_.ranges().Locate(operation.keys.front());
+  operation.shard = cluster_.ranges().Locate(operation.keys.front());  // for the checkers
   return operation;
 }
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/routing/key_scan.h"
+
 namespace decree::sim {
 namespace {
 
@@ -33,6 +35,33 @@ Operation BatchOfGets(const std::vector<std::string>& keys) {
   Operation batch = BatchOf({});
   for (const std::string& key : keys) batch.ops.push_back({.kind = BatchOpKind::kGet, .key = key});
   return batch;
+}
+
+Operation DrawReadOf(const std::vector<std::string>& keys, const std::string& prefix,
+                     Random& random) {
+  const std::uint64_t kind = random.Below(4);
+  if (kind < 2) return BatchOfGets(keys);
+  if (kind == 2) return {.kind = OperationKind::kGetMany, .keys = keys};
+  return ToOperation({.prefix = prefix, .reverse = random.Chance(0.5)}, {});
+}
+
+std::map<std::string, ReadResult> RowsOf(const std::vector<std::string>& keys,
+                                         const Operation& read, const OperationResult& result) {
+  std::map<std::string, ReadResult> rows;
+  const bool partial = !result.key_errors.empty() || (read.range && !result.scan.complete);
+  if (result.code != Errc::kOk || partial) return rows;
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    ReadResult& row = rows[keys[i]];
+    if (read.kind == OperationKind::kBatch) {
+      row = {result.command.values.at(i), result.command.ops.at(i).version};
+    } else if (read.kind == OperationKind::kGetMany) {
+      row = result.many.rows.at(i);
+    } else if (const auto found = std::ranges::find(result.scan.rows, keys[i], &ScanRow::key);
+               found != result.scan.rows.end()) {
+      row = {found->value, found->version};
+    }
+  }
+  return rows;
 }
 
 Condition Unchanged(std::uint64_t version) {

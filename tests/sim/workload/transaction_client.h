@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -19,6 +20,12 @@ namespace decree::sim {
 
 Operation BatchOf(std::vector<BatchOp> ops);
 Operation BatchOfGets(const std::vector<std::string>& keys);
+// A read of these keys at one instant: a batch, a get of many, or a page of their prefix.
+Operation DrawReadOf(const std::vector<std::string>& keys, const std::string& prefix,
+                     Random& random);
+// What it has found of them; version 0: absent. Empty if it has failed for any.
+std::map<std::string, ReadResult> RowsOf(const std::vector<std::string>& keys,
+                                         const Operation& read, const OperationResult& result);
 // Holds if the key is still as a read found it; version 0: absent.
 Condition Unchanged(std::uint64_t version);
 linearizability::Outcome OutcomeOf(const OperationResult& result);

@@ -135,10 +135,15 @@ Error BadParameter(const std::string& name, const std::string& value, const char
 
 Result<bool> ReadBound::Take(const std::string& name, const std::string& value) {
   if (name == "consistency") {
-    const bool stale = value == "stale";
-    options_.consistency = stale ? Consistency::kStale : Consistency::kLinearizable;
-    if (stale || value == "linearizable") return true;
-    return BadParameter(name, value, "linearizable or stale");
+    using enum Consistency;
+    for (const auto& [word, consistency] :
+         {std::pair("linearizable", kLinearizable), std::pair("per_shard", kPerShard),
+          std::pair("stale", kStale)}) {
+      if (value != word) continue;
+      options_.consistency = consistency;
+      return true;
+    }
+    return BadParameter(name, value, "linearizable, per_shard or stale");
   }
   if (name != "max_staleness") return false;
   const auto longest = ParseDuration(value);

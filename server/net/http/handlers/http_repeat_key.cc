@@ -18,7 +18,7 @@ std::string_view HttpMethodOf(const Operation& write) {
   return write.kind == OperationKind::kPut ? "PUT" : "DELETE";
 }
 
-// A session does not notice a different request under the same number, so the key carries this.
+// Only the first request's shard would notice a different one, so the key carries this.
 std::string ContentHashOf(const Operation& write) {
   std::string content;
   const auto add = [&content](std::string_view part) {

@@ -25,6 +25,8 @@ Result<Operation> ParseTake(const HttpRequest& request, const Target& target) {
         return BadParameter(name, value, "a duration such as 30s or 10m, up to 1h");
       }
       take.ttl_ms = static_cast<std::uint64_t>(*ttl / 1ms);
+    } else if (name == "narrow") {
+      if (const Status set = SetFlag(name, value, &*take.narrow); !set) return set.error();
     } else if (name == "timeout") {
       timeout = ParseTimeout(value);
       if (!timeout) return timeout.error();
@@ -32,6 +34,9 @@ Result<Operation> ParseTake(const HttpRequest& request, const Target& target) {
       return Error(Errc::kInvalidArgument,
                    "the parameter '" + name + "' is not supported for this request");
     }
+  }
+  if (*take.narrow && request.only_prefix.starts_with(take.prefix)) {
+    take.prefix = request.only_prefix;
   }
   if (const Status limits = CheckLimits(take); !limits) return limits.error();
   return TakeSnapshotOperation(std::move(take), *timeout);
