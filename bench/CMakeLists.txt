@@ -22,6 +22,7 @@ decree_program(decree-bench-load SOURCES load/valkey_client.cc COLD load/main.cc
 decree_malloc(decree-bench-load)
 decree_program(decree-bench-lock SOURCES lock/main.cc DEPS decree_client)
 decree_program(decree-bench-range SOURCES range/main.cc DEPS decree_client)
+decree_program(decree-bench-reads SOURCES reads/main.cc DEPS decree_node)
 # The baseline of large.py's row "floor". It has the allocator of decreed.
 decree_program(decree-bench-floor SOURCES floor/main.cc floor/floor_store.cc
   DEPS decree_base ${DECREE_ROCKSDB})
