@@ -178,6 +178,18 @@ void LockQueue::Pass() {
   for (const Place& place : expired) Expire(place);
 }
 
+// A lock lasts for as long as its transaction's home is down, so a retry alone may never help.
+std::string LockQueue::WhyLocked(const txn::AccessSet& access) const {
+  const WallMs now = kv_.facts().time_ms;
+  for (const txn::Intent* holder : kv_.transactions().locks().Blockers(access, now)) {
+    const std::string* failure = recovery_.FailureOf(holder->attempt.home);
+    if (failure == nullptr) continue;
+    return "a key is locked by a transaction, which waits for shard " +
+           ToString(holder->attempt.home) + ": " + *failure;
+  }
+  return "a key is locked by a transaction; retry later";
+}
+
 void LockQueue::Expire(Place place) {
   const auto entry = waiters_.extract(place);
   if (entry.empty()) return;
@@ -186,7 +198,7 @@ void LockQueue::Expire(Place place) {
     former_ages_.try_emplace(HashOf(waiter.access),
                              FormerAge{place.first, context_.Now() + kAgeKeptFor});
   }
-  RpcResponse refusal = context_.Busy("a key is locked by a transaction; retry later");
+  RpcResponse refusal = context_.Busy(WhyLocked(waiter.access).c_str());
   refusal.info->cause = RefusalCause::kKeyLocked;
   waiter.Refuse(refusal);
 }

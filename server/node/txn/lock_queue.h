@@ -63,6 +63,7 @@ class LockQueue {
   };
 
   txn::Age AgeOf(const Waiter& waiter);  // of one that is no part of a transaction
+  std::string WhyLocked(const txn::AccessSet& access) const;
   void Expire(Place place);
   void Add(txn::Age age, Waiter waiter);
   void SchedulePass();

@@ -55,7 +55,9 @@ void TransactionRecovery::Query(const txn::Attempt& attempt) {
     const bool decided = answer && answer->code == Errc::kOk;
     const Result<txn::Decision> decision = Decode<txn::Decision>(decided ? answer->detail : "");
     const auto end = [this, attempt] { End(attempt.home, attempt.id); };
+    if (!answer) failures_[attempt.home] = answer.error().detail();
     if (!decision) return end();
+    failures_.erase(attempt.home);
     // X10: unsafe recovery can repeat a Split over an intent, whose decision names the parent.
     ShardId named = context_.key().shard;
     while (replica_.range().depth != 0 && named && !txn::ResolveFor(*decision, named).commit) {
@@ -66,6 +68,11 @@ void TransactionRecovery::Query(const txn::Attempt& attempt) {
   const Command query = txn::StepCommand(txn::Query{attempt.id, attempt.deadline_ms});
   context_.env().CallShard(attempt.home, Method::kWrite, Encode(query), kRecoveryCallTimeout,
                            context_.Guard(answered));
+}
+
+const std::string* TransactionRecovery::FailureOf(ShardId home) const {
+  const auto found = failures_.find(home);
+  return found == failures_.end() ? nullptr : &found->second;
 }
 
 void TransactionRecovery::OnResolved(txn::AttemptId id) {

@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <set>
+#include <string>
 
 #include "kv/state/state_machine.h"
 #include "server/node/context/replica_context.h"
@@ -26,6 +27,8 @@ class TransactionRecovery {
   // All participants have resolved this commit, so its record may go at its deadline.
   void OnResolved(txn::AttemptId id);
   void OnNotLeader() { resolved_.clear(); }
+  // Why the last query to that home got no decision. Null if it got one, or there was none.
+  const std::string* FailureOf(ShardId home) const;
 
   void RunIfDue();
   Instant deadline() const { return HasWork() ? next_run_ : kNever; }
@@ -46,6 +49,7 @@ class TransactionRecovery {
 
   // By home, so that one without a quorum does not hold up the others.
   std::map<ShardId, std::set<txn::AttemptId>> in_progress_;
+  std::map<ShardId, std::string> failures_;
   std::set<txn::AttemptId> resolved_;
   std::size_t resolves_ = 0;  // without an answer
   bool forgetting_ = false;

@@ -82,7 +82,7 @@ def draw_prefix_restore(planner):
     changed = deleted._replace(first=deleted.first + deleted.count // 2, count=rng.choice((1, 20)))
     key = deleted.all()[0]
     return {"deleted": deleted, "changed": changed, "overwrite": rng.random() < 0.5,
-            "prefix": rng.choice(("", deleted.family, deleted.family, key[:-2], key))}
+            "prefix": rng.choice((key[:1], deleted.family, deleted.family, key[:-2], key))}
 
 
 def prefix_restore(life, rng, deleted, changed, prefix, overwrite):

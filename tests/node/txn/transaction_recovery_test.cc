@@ -37,8 +37,10 @@ TEST_F(TransactionRecoveryTest, ALockOutlastsAnUnreachableHome) {
   const txn::Attempt attempt = AttemptOf(1);
   Lock(attempt, NewValue());
   Pass(1300ms);
-  AnswerCall(0, Error(Errc::kUnavailable));
+  AnswerCall(0, Error(Errc::kUnavailable, "its file is damaged"));
   Pass(60s);
+  EXPECT_EQ(cluster_.Get("k").detail, "a key is locked by a transaction, which waits for shard " +
+                                          ToString(kOtherShard) + ": its file is damaged");
   EXPECT_TRUE(State().locks().IsLocked("k"));
   AnswerCall(1, CommandResult{.detail = Encode(txn::Decision{attempt.id, 0, {}})});
   EXPECT_EQ(ValueOf(cluster_.Get("k")), "old");
