@@ -18,6 +18,7 @@
 #include "client/cli/bulk/rows.h"
 #include "client/cli/bulk/surviving_parts.h"
 #include "client/cli/bulk/tsv_export.h"
+#include "client/cli/commands/admin_poll.h"
 #include "client/cli/context.h"
 #include "client/cli/descriptor.h"
 #include "client/cli/input/record_fields.h"
@@ -424,12 +425,15 @@ std::optional<int> ExportToFileOnce(Context& context, const ExportArgs& args, Re
   return exit;
 }
 
-// A node that fails, or finds a damaged file, ends the snapshot. The others can serve a new one.
+// A node that fails, or finds a damaged file, ends the snapshot. The others can serve a new one,
+// once they lead its shards.
 int ExportToFile(Context& context, const ExportArgs& args, ResumableJob& job) {
-  constexpr int kMaxSnapshots = 5;
+  constexpr int kMaxSnapshots = 8;
+  constexpr auto kLeaderChange = std::chrono::seconds(2);
   for (int snapshots = 1;; ++snapshots) {
     const bool may_restart = args.takes_snapshot() && !args.resume && snapshots < kMaxSnapshots;
     if (const auto exit = ExportToFileOnce(context, args, job, may_restart)) return *exit;
+    PauseAfterPoll(PollClock::now(), kLeaderChange);
   }
 }
 
