@@ -136,11 +136,12 @@ class Feed:
                 parse_version(data.get("version")), parse_time(data.get("expires_at")),
                 data.get("expired", False), cursor))
         self._cursor, self._started = cursor, cursor is not None
-        # A node that cannot serve the watch sends only a position, which is no sign of contact.
-        if fields.get("") or fields.get("event"):
+        # A node that cannot serve the watch sends a position, and its problem as a comment.
+        comment = fields.get("")
+        if comment in ("watching", "out of contact"):
+            self._shards_respond = comment == "watching"
+        if comment == "watching" or fields.get("event"):
             self._current_until = time.monotonic() + _CONTACT_S
-        if comment := fields.get(""):
-            self._shards_respond = comment != "out of contact"
 
     def _is_repeat(self, event: Event) -> bool:
         """A resumed stream begins somewhat before the last event that was received."""
