@@ -83,13 +83,15 @@ TEST_F(LargeReadsTest, ThePagesOfAnIteratorGrowUnlessTheyHaveAChosenSizeOrShowOn
   const Client db = Open(1);
   WriteBatch batch;
   for (std::size_t i = 0; i < kKeys; ++i) {
-    for (const char* prefix : {"a", "b", "{c}", "{d}", "{e}"}) batch.Put(prefix + KeyAt(i), "");
+    for (const char* prefix : {"a", "b", "{c}", "{d}", "{e}", "{f}"})
+      batch.Put(prefix + KeyAt(i), "");
   }
   ASSERT_TRUE(db.Batch(batch, {.timeout = kPatience}));
   const ReadOptions read{kPatience, Consistency::kPerShard};
   using Sizes = std::vector<std::size_t>;
-  EXPECT_EQ(PageSizes(db, db.Rows({.start = "{e}", .read = {kPatience}})), Sizes{kKeys});
-  EXPECT_EQ(PageSizes(db, db.Rows({.start = "{e}", .read = read})), (Sizes{4, 32, 14}));
+  EXPECT_EQ(PageSizes(db, db.Rows({.start = "{e}", .end = "{f}", .read = {kPatience}})),
+            Sizes{kKeys});
+  EXPECT_EQ(PageSizes(db, db.Rows({.start = "{f}", .read = read})), (Sizes{4, 32, 14}));
   EXPECT_EQ(PageSizes(db, db.Rows({.prefix = "a", .read = read})), Sizes{kKeys});
   EXPECT_EQ(PageSizes(db, db.Rows({.prefix = "b", .limit = 30, .read = read})), (Sizes{30, 19}));
   EXPECT_EQ(PageSizes(db, db.Rows({.prefix = "{c}", .read = read})), Sizes{kKeys});

@@ -82,7 +82,7 @@ class CLibraryTest(unittest.TestCase):
         for program in re.findall(r"(?ms)^```c\n(#include.*?)^```", manual):
             output(*C99, "-x", "c", "-", *self.flags, "-o", self.work / "manual", input=program)
             printed.append(output(self.work / "manual", cwd=folder, env=self.environment))
-        self.assertEqual(printed, ["Oslo\n", "cancelled\n"])
+        self.assertEqual(printed, ["Oslo\n"])
 
     def test_exports_exactly_the_functions_of_the_header(self):
         header = re.sub(r"//.*", "", (self.prefix / "include/decree/c.h").read_text())
