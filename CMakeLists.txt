@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(decree VERSION 0.8.0 LANGUAGES CXX
         DESCRIPTION "An embeddable, sharded key-value store with live shard moves")
 

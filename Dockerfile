@@ -3,11 +3,12 @@
 #   docker run --rm -v decree:/var/lib/decree decree --insecure --init    (once, for a new cluster)
 #   docker run -p 127.0.0.1:4740:4740 -p 127.0.0.1:4780:4780 -v decree:/var/lib/decree \
 #     decree --insecure
-FROM debian:12-slim AS build
-COPY scripts/install-deps.sh /source/scripts/
-RUN /source/scripts/install-deps.sh --archive
+FROM mambaorg/micromamba:2 AS build
+USER root
+COPY environment.yml /source/
+RUN micromamba create -y -p /opt/build -f /source/environment.yml
 COPY . /source/
-RUN /source/scripts/package.sh /dist \
+RUN micromamba run -p /opt/build /source/scripts/package.sh /dist \
  && mkdir /opt/decree \
  && tar -xzf /dist/decree-*.tar.gz -C /opt/decree --strip-components=1
 

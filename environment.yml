@@ -4,10 +4,9 @@ channels:
   - conda-forge
   - nodefaults
 dependencies:
-  - cxx-compiler
-  - gxx=14
+  - gxx_linux-64=16
   - sysroot_linux-64=2.28  # the oldest glibc that the programs run on
-  - cmake>=3.25
+  - cmake>=4.4
   - ninja
   - pkg-config
   - patchelf
@@ -15,9 +14,9 @@ dependencies:
   - pyyaml
   - pip
   - setuptools>=70.1
-  - libboost-devel=1.84
-  - rocksdb=9
-  - openssl=3
+  - libboost-devel=1.91
+  - rocksdb=11
+  - openssl
   - xxhash
   - zlib
   - mimalloc

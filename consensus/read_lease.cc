@@ -56,7 +56,7 @@ bool ReadLeaseHolders::Expire(Instant now) {
 }
 
 bool ReadLeaseHolders::Contains(ReplicaId id) const {
-  return std::ranges::find(holders_, id, &Holder::id) != holders_.end();
+  return std::ranges::contains(holders_, id, &Holder::id);
 }
 
 Instant ReadLeaseHolders::NextExpiry() const {

@@ -32,9 +32,10 @@ if [[ ! -e $directory/build/complete ]]; then
   cd "$directory"
   targets=(decreed decree)
   [[ $release == 0.1.0 ]] || targets+=(decree_client_shared decree_c)
-  if ! configure_and_build release build -DDECREE_TESTS=OFF -DDECREE_BENCH=OFF "${targets[@]}" >&2
-  then
-    echo "error: cannot build $release_commit; it needs Debian 12's RocksDB 7.8" >&2
+  # The releases were written for Debian's compiler.
+  if ! configure_and_build release build -DCMAKE_CXX_COMPILER=/usr/bin/g++ -DDECREE_TESTS=OFF \
+    -DDECREE_BENCH=OFF "${targets[@]}" >&2; then
+    echo "error: cannot build $release_commit; it needs Debian 12's g++ and RocksDB 7.8" >&2
     exit 1
   fi
   touch build/complete

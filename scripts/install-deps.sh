@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs Decree's build dependencies on Debian 12 or 13, and lists them on other systems.
-# Uses neither the network nor root if nothing is missing.
+# Checks for GCC, CMake and Node.js. Uses neither the network nor root if nothing is missing.
 #   scripts/install-deps.sh [OPTION...]   without options: what every CMake preset needs
 #   --tests       also the programs that any test runs
 #   --demo        only what decreed and decree need
@@ -21,16 +21,16 @@ boost=  # Debian 12's default Boost is too old.
 [[ $system != "debian 12" ]] || boost=1.81
 promtool=promtool  # In Debian 12 it is part of the server's package.
 [[ $system != "debian 12" ]] || promtool=prometheus
-node=(nodejs)
-command -v npm >/dev/null || node+=(npm)  # Some builds of Node.js include it.
+# Debian's own versions of these are too old.
+declare -A tools=([g++]=16 [cmake]=4.4)
 
 packages=(
-  g++ cmake ninja-build pkg-config ccache mold python3 python3-yaml curl
+  libc6-dev binutils ninja-build pkg-config ccache mold python3 python3-yaml curl
   "libboost$boost-dev" "libboost-json$boost-dev" "libboost-url$boost-dev"
   librocksdb-dev libxxhash-dev zlib1g-dev libmimalloc-dev libssl-dev
   libspdlog-dev libfmt-dev libcli11-dev libtomlplusplus-dev
 )
-development=(dpkg-dev file libgtest-dev libgmock-dev libbenchmark-dev librapidcheck-dev
+development=(dpkg-dev file patchelf libgtest-dev libgmock-dev libbenchmark-dev librapidcheck-dev
   liblmdb-dev libsqlite3-dev)
 archive=(patchelf python3-pip python3-setuptools python3-wheel)
 linked_by_tests=(libcurl4-openssl-dev libgflags-dev)
@@ -43,15 +43,17 @@ for option in "${options[@]}"; do
     --demo) development=() ;;
     --archive) development=() && packages+=("${archive[@]}") ;;
     --release) ;;
-    --compat) packages+=("${python_tests[@]}" openssl git) ;;
+    --compat) packages+=("${python_tests[@]}" g++ openssl git) ;;
     --quick | --tests)
-      packages+=(wrk hey "${node[@]}" zsh iproute2 openssl git nginx etcd-server etcd-client)
+      tools[node]=26
+      packages+=(wrk hey zsh iproute2 openssl git nginx etcd-server etcd-client)
       packages+=(chromium chromium-driver python3-selenium)
       packages+=("${python_tests[@]}")
       ;;
-    --sanitizers) packages+=(clang-19 libclang-rt-19-dev llvm-19) ;;
+    --sanitizers) packages+=(clang-22 libclang-rt-22-dev llvm-22) ;;
     --lint)
-      packages+=(clang-19 clang-format-19 clang-tidy-22 shellcheck flake8 mypy "${node[@]}" git)
+      tools[node]=26
+      packages+=(clang-22 clang-format-22 clang-tidy-22 shellcheck flake8 mypy git)
       packages+=("${linked_by_tests[@]}")
       ;;
     --packaging)
@@ -75,7 +77,7 @@ if [[ $system != "debian 12" && $system != "debian 13" ]]; then
 Packages are installed automatically only on Debian 12 and 13. This system is $system.
 $conda_hint
 Or install these yourself; the build names any that it cannot find:
-  g++ 12+ or clang 19+, CMake 3.25+, Ninja, pkg-config, Python 3.9+ with PyYAML
+  GCC 16+ or Clang 22+, CMake 4.4+, Ninja, pkg-config, Python 3.9+ with PyYAML
   Boost 1.81+ (headers, JSON, URL), RocksDB 7.8 to 11 (not 8.1 to 8.6), OpenSSL 3, xxHash, zlib
   spdlog, fmt, CLI11, toml++; optionally ccache, mold and mimalloc
 Debian's names for everything that this command needs:
@@ -83,6 +85,15 @@ EOF
   echo "${packages[*]}" | fold -sw 96 | sed 's/^/  /'
   exit 0
 fi
+
+for tool in "${!tools[@]}"; do
+  found=$("$tool" --version 2>/dev/null | sed -nE '1s/.*[ v]([0-9]+\.[0-9.]+).*/\1/p') || true
+  if ! printf '%s\n' "${tools[$tool]}" "$found" | sort --version-sort --check=quiet; then
+    echo "error: Decree needs $tool ${tools[$tool]} or later, but PATH has ${found:-none}" >&2
+    echo "$conda_hint" >&2
+    exit 1
+  fi
+done
 
 installed() { [[ $(dpkg-query -W -f '${db:Status-Abbrev}' "$1" 2>/dev/null) == ii* ]]; }
 

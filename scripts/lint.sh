@@ -50,7 +50,7 @@ redocly() {
     npm_tool redocly lint --extends recommended-strict --format stylish "$@"
 }
 
-lint clang-format '\.(h|c|cc)$' clang-format-19 --dry-run --Werror
+lint clang-format '\.(h|c|cc)$' clang-format-22 --dry-run --Werror
 lint shellcheck '\.sh$' shellcheck --external-sources
 lint flake8 '\.py$' flake8 --max-line-length 100
 lint mypy '^(?!tests/).*\.py$' env MYPYPATH=client/python mypy --strict --follow-imports silent \

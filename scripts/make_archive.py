@@ -44,18 +44,15 @@ def private_names(own_libraries: list[Path]) -> set[bytes]:
     return private_symbols.defined_names(bundled) - private_symbols.defined_names(shared)
 
 
-def bundle(root: Path, prefix: Path, libraries: dict[str, Path], private: set[bytes]) -> list[Path]:
+def bundle(root: Path, libraries: dict[str, Path], private: set[bytes]) -> list[Path]:
     """Copies the libraries in, and points every binary to them. Returns all binaries."""
     # Under its own name, our OpenSSL or zlib would replace the system's for everything that a
     # program loads after libdecree.
     names = {name: name if name in RUNTIME else name.replace(".so", "-decree.so", 1)
              for name in libraries}
     search_paths = {program: "$ORIGIN/../lib/decree" for program in (root / "bin").iterdir()}
-    # For the same reason, the newer C++ runtime goes first. A system with Debian's glibc has at
-    # least Debian's runtime, whereas conda's is usually newer than the system's.
-    system = "/usr/$LIB:" if prefix == SYSTEM else ""
     for library in (root / "lib").glob("libdecree*.so"):
-        search_paths[library.resolve()] = system + "$ORIGIN/decree"
+        search_paths[library.resolve()] = "$ORIGIN/decree"
     run("strip", *search_paths)
     (root / "lib/decree").mkdir()
     for name, path in libraries.items():
@@ -72,42 +69,46 @@ def bundle(root: Path, prefix: Path, libraries: dict[str, Path], private: set[by
     return list(search_paths)
 
 
-def copy_debian_licences(files: list[Path], target: Path) -> None:
-    for file in files:
-        # dpkg knows some files of /usr/lib as /lib.
-        package = run("dpkg-query", "--search", "*" + str(file).removeprefix("/usr")).split(":")[0]
-        shutil.copyfile(f"/usr/share/doc/{package}/copyright", target / package)
+def prefix_of(file: Path) -> Path:
+    """The conda environment that holds the file, or else Debian's prefix."""
+    return next((folder for folder in file.parents if (folder / "conda-meta").is_dir()), SYSTEM)
 
 
-def copy_conda_licences(prefix: Path, files: list[Path], target: Path) -> None:
-    wanted = {os.path.relpath(file, prefix) for file in files}
-    for record in (prefix / "conda-meta").glob("*.json"):
-        package = json.loads(record.read_text())
-        if wanted.isdisjoint(package["files"]):
-            continue
-        wanted.difference_update(package["files"])
-        folder = target / package["name"]
-        folder.mkdir()
-        (folder / "SPDX").write_text(package["license"] + "\n")
-        texts = Path(package["extracted_package_dir"]) / "info/licenses"
-        installed = [name for name in package["files"] if name.startswith("share/licenses/")]
-        for name in installed:
-            shutil.copy(prefix / name, folder)
-        if texts.is_dir() or not installed:
-            shutil.copytree(texts, folder, dirs_exist_ok=True)
-    if wanted:
-        sys.exit(f"error: no conda package holds {min(wanted)}; delete build/ and try again")
+def copy_debian_licence(file: Path, target: Path) -> None:
+    # dpkg knows some files of /usr/lib as /lib.
+    package = run("dpkg-query", "--search", "*" + str(file).removeprefix("/usr")).split(":")[0]
+    shutil.copyfile(f"/usr/share/doc/{package}/copyright", target / package)
 
 
-def copy_licences(prefix: Path, libraries: dict[str, Path], target: Path) -> None:
+def copy_conda_licence(prefix: Path, file: Path, target: Path) -> None:
+    packages = (json.loads(record.read_text()) for record in prefix.glob("conda-meta/*.json"))
+    name = str(file.relative_to(prefix))
+    package = next((package for package in packages if name in package["files"]), None)
+    if package is None:
+        sys.exit(f"error: no conda package holds {file}; delete build/ and try again")
+    folder = target / package["name"]
+    folder.mkdir(exist_ok=True)
+    (folder / "SPDX").write_text(package["license"] + "\n")
+    texts = Path(package["extracted_package_dir"]) / "info/licenses"
+    installed = [name for name in package["files"] if name.startswith("share/licenses/")]
+    for name in installed:
+        shutil.copy(prefix / name, folder)
+    if texts.is_dir() or not installed:
+        shutil.copytree(texts, folder, dirs_exist_ok=True)
+
+
+def copy_licences(files: list[Path], target: Path) -> None:
     target.mkdir(parents=True)
     if (common := Path("/usr/share/common-licenses")).is_dir():  # the packages refer to these
         shutil.copytree(common, target / common.name)
-    files = [*libraries.values(), *(prefix / header for header in HEADERS)]
-    if prefix == SYSTEM:
-        copy_debian_licences(files, target)
-    else:
-        copy_conda_licences(prefix, files, target)
+    for file in files:
+        if (prefix := prefix_of(file)) != SYSTEM:
+            copy_conda_licence(prefix, file, target)
+        elif file.name.startswith(RUNTIME):
+            # No package holds a GCC that was built from source. Debian's has the same licence.
+            shutil.copyfile("/usr/share/doc/libstdc++6/copyright", target / "libstdc++6")
+        else:
+            copy_debian_licence(file, target)
 
 
 def adapt_service(unit: Path) -> None:
@@ -145,9 +146,7 @@ def main(build: Path, output: Path) -> None:
             sys.exit(f"error: {library} is missing; it needs RocksDB as a shared library")
     loaded = dependencies([build / "decreed", build / "decree", *own_libraries])
     libraries = {name: path for name, path in loaded.items() if not GLIBC.match(name)}
-    prefix = libraries[RUNTIME[0]].parents[1]  # where the packages are installed
-    if not (prefix / "conda-meta").is_dir():
-        prefix = SYSTEM
+    prefix = prefix_of(libraries["libxxhash.so.0"])  # where the libraries are installed
     cache = (build / "CMakeCache.txt").read_text()
     [version] = re.findall(r"CMAKE_PROJECT_VERSION:STATIC=(.+)", cache)
     name = f"decree-{version}-linux-{platform.machine()}"
@@ -155,11 +154,12 @@ def main(build: Path, output: Path) -> None:
         root = Path(work, name)
         for component in COMPONENTS:
             run("cmake", "--install", build, "--prefix", root, "--component", component)
-        glibc = oldest_glibc(bundle(root, prefix, libraries, private_names(own_libraries)))
+        glibc = oldest_glibc(bundle(root, libraries, private_names(own_libraries)))
         for unit in ("decreed.service", "decreed-init.service"):
             adapt_service(root / "lib/systemd/system" / unit)
         refuse_debug_mode(root / "include/decree/types.h")
-        copy_licences(prefix, libraries, root / "share/licenses")
+        copy_licences([*libraries.values(), *(prefix / header for header in HEADERS)],
+                      root / "share/licenses")
         copy_manual(SOURCE, root)
         build_wheel(prefix / "bin/python3", Path(work, "python"), root / "share")
         archive = Path(work, f"{name}.tar.gz")

@@ -253,6 +253,7 @@ paths:
           content:
             application/json:
               schema: {type: object, required: [versions], properties: {versions: {type: object, additionalProperties: {type: string}}}}
+        '400': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/snapshots:
     post:

@@ -31,7 +31,7 @@ std::optional<std::string> FindEmptyOption(const CLI::App& app) {
     for (const CLI::Option* option : command.get_options()) {
       if (!option->nonpositional()) continue;
       if (std::ranges::any_of(option->results(), &std::string::empty)) return option->get_name();
-      const std::string variable = option->get_envname();
+      std::string variable = option->get_envname();
       if (option->count() == 0 && IsEmptyVariable(variable)) return variable;
     }
     for (const CLI::App* chosen : command.get_subcommands()) commands.push_back(chosen);

@@ -2,7 +2,7 @@
 #   cmake -S client/examples -B build-examples -DCMAKE_PREFIX_PATH=/where/decree/is
 #   cmake --build build-examples
 # With -DDECREE_EXAMPLES_NODE=OFF only the client is needed, and no RocksDB.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(decree_examples LANGUAGES CXX)
 option(DECREE_EXAMPLES_NODE "Also build what embeds a node" ON)
 

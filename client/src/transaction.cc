@@ -113,7 +113,8 @@ void Transaction::Read(std::vector<std::string> keys) {
       FailRead("read a key", WithTimeoutHint(found[i], options).error());
       break;
     }
-    Value value = found[i] ? *std::move(found[i]) : Value{};
+    if (!found[i]) found[i] = Value{};
+    Value& value = *found[i];
     valid = valid && (at_once || PrecedesValidation(keys[i], value.version));
     if (i < count) {
       reads_.try_emplace(keys[i], std::move(value));
@@ -355,7 +356,7 @@ std::optional<Status> Transaction::RunOnce(const Function& function) {
   if (!read_status_) return read_status_;
   if (!returned) return returned;
   const WriteBatch batch = ToBatch(/*with_writes=*/true);
-  if (const Status size = CheckSize(batch); !size || batch.empty()) return size;
+  if (Status size = CheckSize(batch); !size || batch.empty()) return size;
   const auto committed = client_.Batch(batch, {.timeout = TimeLeft(), .retry = retry_});
   if (committed) return Status();
   if (committed.error() == Errc::kPreconditionFailed) return std::nullopt;

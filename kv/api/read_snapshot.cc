@@ -40,7 +40,7 @@ std::size_t GetBits(std::string_view bits, std::size_t first, std::size_t count)
 
 std::optional<ReadSnapshotId> Unpack(PackedId packed) {
   if (packed.number == 0 || !std::has_single_bit(packed.roots) || packed.roots > kMaxShards ||
-      packed.nodes.empty() || std::ranges::count(packed.nodes, NodeId()) != 0) {
+      packed.nodes.empty() || std::ranges::contains(packed.nodes, NodeId())) {
     return std::nullopt;
   }
   ReadSnapshotId id{packed.number, std::move(packed.prefix), ShardRanges(packed.roots), {}};

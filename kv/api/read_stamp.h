@@ -23,7 +23,7 @@ struct ReadStamp {
 // What a read has seen of one shard, within the range of its request.
 struct StampedRead {
   ReadStamp stamp;
-  std::vector<std::string> keys = {};  // in order; empty: all of the range
+  std::vector<std::string> keys;       // in order; empty: all of the range
   bool only_presence = false;          // it was a count, so a new value is no change
   bool operator==(const StampedRead&) const = default;
   DECREE_FIELDS(stamp, keys, only_presence)
@@ -37,7 +37,7 @@ struct StampQuery {
   bool wanted = false;  // the result has a stamp for each shard
   // One for each shard of a count. That then reads no row, and a shard counts 1 unless it knows
   // that this read is still current.
-  std::vector<StampedRead> confirm = {};
+  std::vector<StampedRead> confirm;
   bool operator==(const StampQuery&) const = default;
   DECREE_FIELDS(wanted, confirm)
 };

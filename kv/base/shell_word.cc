@@ -13,7 +13,7 @@ namespace {
 
 bool IsShellSafe(char c) {
   return std::isalnum(static_cast<unsigned char>(c)) != 0 ||
-         std::string_view("_-+./:,@%").find(c) != std::string_view::npos;
+         std::string_view("_-+./:,@%").contains(c);
 }
 
 bool IsPrintableWord(std::string_view word) {

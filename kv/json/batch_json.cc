@@ -108,7 +108,7 @@ Status SetField(std::string_view name, const json::value& value, Draft* draft) {
   constexpr std::array<std::string_view, 10> kFields = {
       "op",         "key",       "key_b64", "value", "value_b64",
       "if_version", "if_absent", "ttl",     "delta", "token"};
-  if (std::ranges::count(kFields, name) == 0) return Bad("unknown field " + Quoted(Excerpt(name)));
+  if (!std::ranges::contains(kFields, name)) return Bad("unknown field " + Quoted(Excerpt(name)));
   if (value.is_null()) return {};  // not set
   if (name == "op") return draft->op = AsciiLower(std::string(TextOf(value))), Status();
   if (name == "key" || name == "key_b64") return SetBytes(name, value, &draft->key);

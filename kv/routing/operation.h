@@ -52,8 +52,8 @@ struct Operation {
   Condition condition;
   std::uint64_t ttl_ms = 0;
   Consistency consistency = Consistency::kLinearizable;
-  ShardId shard;     // scan, mark, skip: the shard; others: computed from the keys
-  ScanRequest scan;  // scan
+  ShardId shard;             // scan, mark, skip: the shard; others: computed from the keys
+  ScanRequest scan;          // scan
   std::vector<BatchOp> ops;  // batch; may be empty, or repeat a key (kv/routing/merged_writes.h)
   std::shared_ptr<const WatchSpec> watch;
   std::vector<std::string> keys;          // get many
@@ -111,8 +111,8 @@ struct OperationResult {
   // Get many: a row for each key, unless `code` is an error. The row is void if the key has an
   // error of its own. `code` is the first of those if every key has one.
   ReadManyResult many;
-  std::map<std::size_t, Error> key_errors = {};
-  std::vector<ReadPart> parts = {};
+  std::map<std::size_t, Error> key_errors;
+  std::vector<ReadPart> parts;
   // Keys counted or deleted, also after a failure. Take snapshot: TakenReadSnapshot::paused_ms.
   std::uint64_t count = 0;
   std::optional<ShardId> shard;  // none: it ended before the shard was known

@@ -37,7 +37,7 @@ class RangeScan final : public CompositeOperation {
   const RetryPolicy retry_;
   std::unique_ptr<KeyScan> keys_;  // null until it has begun
   std::vector<ReadPart> parts_;
-  OperationResult served_;         // the shards and the node that have responded
+  OperationResult served_;  // the shards and the node that have responded
 };
 
 }  // namespace decree

@@ -108,7 +108,7 @@ std::vector<NodeId> RoutingTable::NodesOf(ShardId shard, bool with_learners) con
   if (entry == nullptr) return nodes;
   const auto collect = [&](bool voters) {
     for (const ReplicaPlace& place : entry->replicas) {
-      const bool known = std::ranges::find(nodes, place.node) != nodes.end();
+      const bool known = std::ranges::contains(nodes, place.node);
       if (place.voter == voters && !known) nodes.push_back(place.node);
     }
   };

@@ -35,14 +35,12 @@ std::string DeclaredEncoding(std::string_view head, const std::string& unmarked)
 
 bool IsKnownEncoding(const std::string& name) {
   // To iconv, an empty name means the locale's encoding, and //IGNORE drops characters.
-  if (name.empty() || name.find('/') != std::string::npos) return false;
+  if (name.empty() || name.contains('/')) return false;
   std::string none;
   return Converter(name).Finish(none);
 }
 
-bool IsText(std::string_view bytes) {
-  return bytes.find('\0') == std::string_view::npos && IsUtf8(bytes);
-}
+bool IsText(std::string_view bytes) { return !bytes.contains('\0') && IsUtf8(bytes); }
 
 Converter::Converter(const std::string& from, const std::string& to)
     : same_(from == to), descriptor_(same_ ? nullptr : OpenIconv(from, to)) {}

@@ -62,7 +62,7 @@ Result<std::string> AuthFileAddition(std::string_view bytes, const TokenEntry& e
   const std::string encoding = text::DeclaredEncoding(bytes);
   std::string content;
   text::Converter(encoding).Append(bytes, content);
-  const auto has = [&content](const char* part) { return content.find(part) != std::string::npos; };
+  const auto has = [&content](const char* part) { return content.contains(part); };
   const std::string ending = has("\r\n") ? "\r\n" : has("\r") && !has("\n") ? "\r" : "\n";
   const bool ended = content.empty() || content.ends_with(ending.back());
   const std::string line = (ended ? "" : ending) + ToLine(entry) + ending;

@@ -32,7 +32,7 @@ Result<std::string> DecodeText(std::string_view bytes) {
                                              " has a zero byte; save the file as UTF-8 text");
   }
   if (text.starts_with(kByteOrderMark)) text.erase(0, kByteOrderMark.size());
-  if (text.find('\n') == std::string::npos) std::replace(text.begin(), text.end(), '\r', '\n');
+  if (!text.contains('\n')) std::replace(text.begin(), text.end(), '\r', '\n');
   return text;
 }
 

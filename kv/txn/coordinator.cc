@@ -176,7 +176,7 @@ std::optional<std::vector<Coordinator::Committed>> Coordinator::ParticipantsOf(
 }
 
 bool Coordinator::Involves(ShardId shard) const {
-  return std::ranges::find(parts_, shard, &Part::shard) != parts_.end();
+  return std::ranges::contains(parts_, shard, &Part::shard);
 }
 
 std::size_t Coordinator::MaxValueBytes() const {

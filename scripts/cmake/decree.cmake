@@ -31,7 +31,17 @@ if(DECREE_LTO)
   set(CMAKE_INTERPROCEDURAL_OPTIMIZATION ON)
 endif()
 
+if((CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16) OR
+   (CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 22))
+  message(FATAL_ERROR "Decree needs GCC 16 or Clang 22, but ${CMAKE_CXX_COMPILER} has version "
+    "${CMAKE_CXX_COMPILER_VERSION}. See docs/installation.md.")
+endif()
+set(CMAKE_CXX_STANDARD 23)
+set(CMAKE_CXX_STANDARD_REQUIRED ON)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # There are none, and ccache does not cache scanned sources.
+
 add_library(decree_flags INTERFACE)
+# The public headers also serve programs that are written in C++20.
 target_compile_features(decree_flags INTERFACE cxx_std_20)
 target_include_directories(decree_flags INTERFACE
   $<BUILD_INTERFACE:${DECREE_SOURCE_DIR}>
@@ -44,7 +54,7 @@ add_library(decree_warnings INTERFACE)
 target_compile_options(decree_warnings INTERFACE
   -Wall -Wextra -Wpedantic -Wno-missing-field-initializers
   $<$<BOOL:${DECREE_WERROR}>:-Werror>
-  $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict -Wno-maybe-uninitialized>)
+  $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 if(DECREE_SANITIZE)
   set(sanitize -fsanitize=${DECREE_SANITIZE})
   # Not beside the thread sanitizer, to which its checks look like races.
@@ -78,8 +88,8 @@ target_compile_options(decree_warnings INTERFACE
 # What tests under a sanitizer need in their environment.
 set(DECREE_TEST_ENVIRONMENT)
 if(DECREE_SANITIZE)
-  find_program(DECREE_SYMBOLIZER NAMES llvm-symbolizer-19 llvm-symbolizer
-    HINTS /usr/lib/llvm-19/bin)
+  find_program(DECREE_SYMBOLIZER NAMES llvm-symbolizer-22 llvm-symbolizer
+    HINTS /usr/lib/llvm-22/bin)
   set(suppressions ${DECREE_SOURCE_DIR}/tests/tsan.supp)
   set(symbolizer)
   if(DECREE_SYMBOLIZER)

@@ -5,9 +5,6 @@
 # use that part at all.
 include_guard(GLOBAL)
 
-if(POLICY CMP0167)  # Use Boost's own package files.
-  cmake_policy(SET CMP0167 NEW)
-endif()
 set(required QUIET)
 if(PROJECT_IS_TOP_LEVEL)
   set(required REQUIRED)

@@ -9,10 +9,10 @@ for argument in "${@:2}"; do
   case $argument in
     -O* | -g* | -DNDEBUG | -fsanitize* | -fno-sanitize* | -fno-omit-frame-pointer) ;;
     -mllvm | -fast-isel | --param=* | -fno-semantic-interposition) ;;
-    -Wno-restrict | -Wno-maybe-uninitialized) ;;
+    -Wno-maybe-uninitialized) ;;
     *) arguments+=("$argument") ;;
   esac
 done
 CCACHE_BASEDIR=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd) \
   exec ccache g++ -O0 -DNDEBUG --param=ggc-min-heapsize=1000000 "${arguments[@]}" \
-  -Wno-restrict -Wno-maybe-uninitialized
+  -Wno-maybe-uninitialized

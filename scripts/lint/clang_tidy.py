@@ -49,7 +49,7 @@ def compiled_units(build: Path, files: set[Path]) -> list[Unit]:
 
 def default_flags() -> list[str]:
     folders = (".", "kv/include", "client/include", "server/include")
-    return ["-std=c++20", *(f"-I{ROOT / folder}" for folder in folders)]
+    return ["-std=c++23", *(f"-I{ROOT / folder}" for folder in folders)]
 
 
 def bundle_text(unit: Unit) -> str:
@@ -57,7 +57,7 @@ def bundle_text(unit: Unit) -> str:
 
 
 def dependencies(unit: Unit) -> set[Path]:
-    rules = subprocess.check_output(["clang++-19", *unit.flags, "-x", "c++", "-M", "-MG", "-"],
+    rules = subprocess.check_output(["clang++-22", *unit.flags, "-x", "c++", "-M", "-MG", "-"],
                                     input=bundle_text(unit), text=True)
     words = shlex.split(rules.replace("\\\n", " "))
     return {Path(word).resolve() for word in words if not word.endswith(":")}

@@ -31,7 +31,7 @@ std::string HintForName(std::string name, const std::vector<std::string>& known,
                         std::string (*spell)(const std::string&)) {
   name = AsciiLower(std::move(name));
   std::ranges::replace(name, '_', '-');
-  if (name == "init" && std::ranges::count(known, name) == 0) {
+  if (name == "init" && !std::ranges::contains(known, name)) {
     return "; run decreed once with the flag --init instead";
   }
   std::string meant;
@@ -50,8 +50,7 @@ std::string HintForName(std::string name, const std::vector<std::string>& known,
 // name begins with "decree".
 bool IsExpectedVariable(const std::string& name) {
   return name == "DECREE_CONFIG" || name == "DECREE_ENDPOINTS" || name == "DECREE_TOKEN" ||
-         name == "DECREE_TOKEN_FILE" || name.find("_SERVICE_") != std::string::npos ||
-         name.find("_PORT_") != std::string::npos;
+         name == "DECREE_TOKEN_FILE" || name.contains("_SERVICE_") || name.contains("_PORT_");
 }
 
 }  // namespace

@@ -442,8 +442,6 @@ TEST_F(ClientTest, ServesManyThreadsAtOnce) {
 TEST(OptionsTest, FieldsStandInTheOrderOfTheContract) {
   const WriteOptions write{.timeout = 1s, .ttl = 2s, .if_version = Version{3}};
   const ReadOptions read{.timeout = 1s, .consistency = Consistency::kStale};
-  static_assert(std::is_trivially_destructible_v<WriteOptions>, "for co_await with g++ 12");
-  static_assert(std::is_trivially_destructible_v<BatchOptions>, "for co_await with g++ 12");
   EXPECT_EQ(write.ttl, 2s);
   EXPECT_EQ(read.timeout, 1s);
 }

@@ -93,7 +93,7 @@ class ArchiveTest(unittest.TestCase):
 
     def test_the_readmes_program_and_a_plugin_need_only_boost(self):
         hidden = [f"-DCMAKE_DISABLE_FIND_PACKAGE_{name}=ON" for name in ("RocksDB", "OpenSSL")]
-        clang = shutil.which("clang++-19") or shutil.which("clang++")
+        clang = shutil.which("clang++-22") or shutil.which("clang++")
         for compiler in filter(None, ("g++", clang)):
             project = Project(self.root / Path(compiler).name, self.prefix, PLUGIN)
             project.build(f"-DCMAKE_CXX_COMPILER={compiler}", *hidden)

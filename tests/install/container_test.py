@@ -66,8 +66,9 @@ class DockerfileTest(unittest.TestCase):
 class ComposeTest(unittest.TestCase):
     def test_both_images_run_in_the_same_way(self):
         for word in ("USER", "VOLUME", "EXPOSE", "ENV", "HEALTHCHECK", "ENTRYPOINT"):
+            of_build_stage = ["root"] if word == "USER" else []
             self.assertEqual(dockerfile.arguments(word, dockerfile.FROM_SOURCE),
-                             dockerfile.arguments(word))
+                             of_build_stage + dockerfile.arguments(word))
 
     def test_builds_one_image_and_pulls_none(self):
         services = compose_services().values()

@@ -42,6 +42,8 @@ def require_mirror():
         skip("only root can make a clean Debian")
     if shutil.which("debootstrap") is None:
         skip("no debootstrap here: scripts/install-deps.sh --tests installs it")
+    if shutil.which("micromamba") is None:
+        skip("no micromamba here, which gets GCC and CMake from conda-forge")
     url = mirror()
     if not reachable(url):
         skip(f"{url} is out of reach")
@@ -89,6 +91,11 @@ class Machine:
         with open(self.path("etc/apt/apt.conf.d/test"), "w", encoding="utf-8") as file:
             file.write('Acquire::Retries "5";\nAcquire::Languages "none";\n')
         self.run("debootstrap", "--variant=minbase", suite, self.root, self.url, chroot=False)
+
+    def add_micromamba(self):
+        shutil.copy(shutil.which("micromamba"), self.path("usr/bin"))
+        os.makedirs(self.path("etc/ssl/certs"), exist_ok=True)
+        shutil.copy("/etc/ssl/certs/ca-certificates.crt", self.path("etc/ssl/certs"))
 
     def remove(self):
         """Without following what may still be mounted in it."""

@@ -15,6 +15,7 @@ import dockerfile
 from debian_root import PATH, Machine, require_mirror
 
 EXAMPLE = "client/examples/use_client.cc"
+TOOLS = "/opt/tools"
 
 
 def install(machine, packages):
@@ -27,11 +28,21 @@ def install(machine, packages):
     for command in dockerfile.arguments("RUN"):
         machine.step(command.split(" && ")[0])
         machine.run("sh", "-c", command)
-    machine.step("libdecree-dev, g++, cmake, systemd")
+    machine.step("libdecree-dev, systemd")
     for package in glob.glob(os.path.join(packages, "libdecree*.deb")):
         shutil.copy(package, machine.path("tmp"))
     machine.run("sh", "-c", "apt-get update && apt-get install -y --no-install-recommends "
-                "/tmp/libdecree*.deb g++ cmake make pkg-config systemd && rm /tmp/*.deb")
+                "/tmp/libdecree*.deb libc6-dev make pkg-config systemd && rm /tmp/*.deb")
+    machine.step("g++, cmake")
+    machine.add_micromamba()
+    machine.run("micromamba", "create", "-y", "-p", TOOLS, "-c", "conda-forge",
+                "gxx_impl_linux-64=16", "cmake=4.4")
+    with open(machine.path("usr/bin/g++"), "w", encoding="utf-8") as file:
+        file.write(f'#!/bin/sh\nexec {TOOLS}/bin/*-g++ --sysroot=/ '
+                   f'-Wl,-rpath,{TOOLS}/lib/gcc "$@"\n')
+    os.chmod(machine.path("usr/bin/g++"), 0o755)
+    os.symlink(f"{TOOLS}/bin/cmake", machine.path("usr/bin/cmake"))
+    os.symlink("../libstdc++.so.6", machine.path(f"{TOOLS}/lib/gcc/libstdc++.so.6"))
 
 
 def follow_the_guide(machine, source, packages):

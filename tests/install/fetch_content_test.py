@@ -10,7 +10,7 @@ SOURCE = Path(__file__).resolve().parents[2]
 BUILD = Path(os.environ["DECREE_BUILD"])
 # The same path in every run, so that ccache recognises unchanged sources.
 WORK = BUILD / "tests/install/fetch_content"
-PROJECT = """cmake_minimum_required(VERSION 3.25)
+PROJECT = """cmake_minimum_required(VERSION 4.4)
 project(outside LANGUAGES CXX)
 include(FetchContent)
 FetchContent_Declare(decree GIT_REPOSITORY {url} GIT_TAG main)

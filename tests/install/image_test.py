@@ -12,8 +12,6 @@ import dockerfile
 from archive_cluster import SOURCE, check_compose_cluster, check_tls_cluster, cluster_in
 from debian_root import Machine, require_mirror
 
-SUITES = {"debian:12-slim": "bookworm", "debian:13-slim": "trixie"}
-
 
 def copy(stages, words):
     *_, source, target = words
@@ -38,7 +36,9 @@ def main():
             if word == "FROM":
                 stages.append(Machine(os.path.realpath(tempfile.mkdtemp(prefix="image.")), url))
                 cleanup.callback(stages[-1].remove)
-                stages[-1].bootstrap(SUITES[rest.split()[0]])
+                stages[-1].bootstrap("trixie")
+                if rest.startswith("mambaorg/micromamba:"):
+                    stages[-1].add_micromamba()
                 subprocess.run(["mount", "-t", "proc", "proc", stages[-1].path("proc")], check=True)
             elif word == "COPY":
                 copy(stages, rest.split())
@@ -48,7 +48,7 @@ def main():
         image = stages[-1]
         image.step("the entry point, as the image's user")
         settings = dockerfile.environment(dockerfile.FROM_SOURCE)
-        [user] = dockerfile.arguments("USER", dockerfile.FROM_SOURCE)
+        *_, user = dockerfile.arguments("USER", dockerfile.FROM_SOURCE)
         image.run("setpriv", f"--reuid={user}", "env", *map("=".join, settings.items()),
                   "/usr/local/bin/decreed", "--insecure", "--check-config")
         image.step("three nodes with TLS take a fourth")

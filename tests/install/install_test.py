@@ -12,7 +12,7 @@ import applications
 from installed_daemon import Daemon
 
 
-OUTER = """cmake_minimum_required(VERSION 3.25)
+OUTER = """cmake_minimum_required(VERSION 4.4)
 project(outer LANGUAGES CXX)
 add_subdirectory({source} decree)
 add_executable(app app.cc)
@@ -22,7 +22,7 @@ target_link_libraries(with_node PRIVATE decree::node)
 add_library(plugin MODULE app.cc)
 target_link_libraries(plugin PRIVATE decree::node)
 """
-SHARED = """cmake_minimum_required(VERSION 3.25)
+SHARED = """cmake_minimum_required(VERSION 4.4)
 project(shared LANGUAGES CXX)
 foreach(version 0.1 0.2 0.3 0.4 0.5)
   find_package(decree ${{version}} REQUIRED COMPONENTS client_shared)

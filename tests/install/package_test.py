@@ -36,10 +36,10 @@ WANTED = {
                       "usr/lib/pkgconfig/decree-client.pc"],
 }
 NEEDS = {
-    "decree-server": ["libc6", "libstdc++6"],
-    "decree-tools": ["libc6", "libstdc++6"],
-    "libdecree-client0.8": ["libc6", "libstdc++6", "libxxhash0"],
-    "libdecree1": ["libc6", "libstdc++6", "librocksdb"],
+    "decree-server": ["libc6"],
+    "decree-tools": ["libc6"],
+    "libdecree-client0.8": ["libc6", "libxxhash0"],
+    "libdecree1": ["libc6", "librocksdb"],
     "libdecree-dev": ["libdecree-client0.8 (= ", "libdecree1 (= ", "librocksdb-dev",
                       f"libboost{os.environ['DECREE_BOOST'].rsplit('.', 1)[0]}-dev"],
 }
@@ -67,6 +67,14 @@ def unpack(packages, root):
         for needed in NEEDS[name]:
             if needed not in depends:
                 sys.exit(f"{name} depends on {depends}, not on {needed}")
+
+
+def check_runtime(root):
+    """Debian's libstdc++ is too old, whatever this machine has beside it."""
+    for binary in ("bin/decreed", "bin/decree", "lib/libdecree_client.so", "lib/libdecree.so"):
+        loaded = run("ldd", os.path.realpath(os.path.join(root, "usr", binary)))
+        if f"libstdc++.so.6 => {os.path.realpath(root)}/" not in loaded:
+            sys.exit(f"{binary} does not load its package's libstdc++:\n{loaded}")
 
 
 def serve(root, work):
@@ -124,6 +132,7 @@ def main():
         run("cpack", cwd=args.build)
         shutil.rmtree(os.path.join(packages, "_CPack_Packages"))
         unpack(glob.glob(os.path.join(packages, "*.deb")), root)
+        check_runtime(root)
         serve(root, work)
         verify_unit(root)
     print("packed, unpacked and run")

@@ -30,7 +30,7 @@ REFUSED = {
 }
 ALL = ACCEPTED + "\n".join(REFUSED.values())
 PROJECT = f"""
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(sample CXX)
 set(DECREE_CLIENT_ONLY ON)
 set(DECREE_PYTHON "{sys.executable}")

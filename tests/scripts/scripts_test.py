@@ -69,7 +69,7 @@ class LintCacheTest(InDirectory):
         for name, text in {"a.cc": "", "a.h": header, ".clang-tidy": configuration,
                            "compile_commands.json": "[]"}.items():
             (root / name).write_text(text)
-        write_program(root / "clang++-19", f"echo a.o: {root}/a.cc {root}/a.h")
+        write_program(root / "clang++-22", f"echo a.o: {root}/a.cc {root}/a.h")
         write_program(root / "clang-tidy-22",
                       f'[ "$1" != --version ] || exec echo {version}; echo "$@"; exit {status}')
         done = subprocess.run(
@@ -152,13 +152,13 @@ class InstallDepsTest(InDirectory):
     def test_the_demo_installs_no_test_tools(self):
         _, packages = self.install("debian", 12, "--demo")
         self.assertIn("librocksdb-dev", packages)
-        self.assertFalse(packages & {"clang-19", "chromium", "libgtest-dev"})
+        self.assertFalse(packages & {"clang-22", "chromium", "libgtest-dev"})
 
     def test_the_released_options_still_install_the_tools_of_every_stage(self):
-        self.assertIn("libclang-rt-19-dev", self.install("debian", 12)[1])
-        self.assertLessEqual({"clang-19", "chromium", "doxygen", "debootstrap"},
+        self.assertIn("libclang-rt-22-dev", self.install("debian", 12)[1])
+        self.assertLessEqual({"clang-22", "chromium", "doxygen", "debootstrap"},
                              self.install("debian", 12, "--tests")[1])
-        self.assertNotIn("clang-19", self.install("debian", 12, "--quick")[1])
+        self.assertNotIn("clang-22", self.install("debian", 12, "--quick")[1])
 
     def test_only_a_newly_installed_nginx_is_disabled(self):
         once_requested = "grep -q nginx calls && echo ii"
@@ -181,6 +181,24 @@ class InstallDepsTest(InDirectory):
         (self.root / "policy").write_text("its own")
         self.install("debian", 12, "--packaging")
         self.assertEqual((self.root / "policy").read_text(), "its own")
+
+    def test_a_tool_that_is_too_old_is_named_before_anything_is_installed(self):
+        for tool, says, found in (("g++", "echo 'g++ (Debian 12.2.0-14) 12.2.0'", "12.2.0"),
+                                  ("cmake", "echo cmake version 4.3.10", "4.3.10"),
+                                  ("node", "echo v18.19.0", "18.19.0"),
+                                  ("node", "exit 127", "none")):
+            folder = self.root / (tool + found)
+            folder.mkdir()
+            write_program(folder / tool, says)
+            write_program(folder / "apt-get", "exit 1")
+            (folder / "release").write_text("ID=debian\nVERSION_ID=12\n")
+            done = subprocess.run([SCRIPTS / "install-deps.sh", "--quick"], check=False, text=True,
+                                  capture_output=True,
+                                  env={"PATH": f"{folder}:{os.environ['PATH']}",
+                                       "DECREE_OS_RELEASE": str(folder / "release")})
+            self.assertEqual((done.returncode, done.stdout), (1, ""))
+            self.assertIn(f"needs {tool} ", done.stderr)
+            self.assertIn(f"PATH has {found}\n", done.stderr)
 
     def test_another_system_gets_a_list(self):
         output, packages = self.install("fedora", 41)

@@ -129,7 +129,7 @@ PROGRAM_ONLY_CALLS = [
     ("prints", r"\bstd::(cout|cerr|clog)\b|(?<![\w.])(std::)?(printf|fprintf|puts)\s*\("),
     ("ends the process", r"(?<![\w.>])(std::)?(exit|_exit|quick_exit|abort|terminate)\s*\("),
 ]
-# GCC 12 miscompiles many coroutine patterns: callbacks and state machines instead.
+# The product uses callbacks and state machines instead.
 COROUTINES = r"\bco_(await|return|yield)\b"
 
 # Tests that cannot fail, do not run, or wait on a wall clock.

@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from tree import read_tree
 
-_FLAGS = ["-std=c++20", "-fsyntax-only", "-Wall", "-Wextra", "-Wpedantic", "-Werror",
+_FLAGS = ["-fsyntax-only", "-Wall", "-Wextra", "-Wpedantic", "-Werror",
           "-Wno-missing-field-initializers", "-x", "c++"]
 _PUBLIC = ["kv/include", "server/include", "client/include"]
 
@@ -34,7 +34,8 @@ def sources(tree, everything):
 def complaints(compiler, root, text, internal):
     folders = [f for f in _PUBLIC if os.path.isdir(os.path.join(root, f))]
     folders += ["."] if internal else []
-    command = [compiler, *_FLAGS, *(f"-I{folder}" for folder in folders), "-"]
+    standard = "-std=c++23" if internal else "-std=c++20"  # which programs may still use
+    command = [compiler, standard, *_FLAGS, *(f"-I{folder}" for folder in folders), "-"]
     done = subprocess.run(command, input=text, cwd=root, stderr=subprocess.PIPE, text=True,
                           check=False)
     return "" if done.returncode == 0 else done.stderr

@@ -57,7 +57,7 @@ class AlternatingRun {
     const json::value shards = cluster_.Get("shards");
     while (true) {
       const json::object move = OrThrow(ChooseMove(shards, nodes_, next_move_++));
-      if (std::ranges::find(busy, move.at("shard")) != busy.end()) continue;
+      if (std::ranges::contains(busy, move.at("shard"))) continue;
       cluster_.Call("POST", "moves", move);
       return move.at("shard");
     }

@@ -110,7 +110,7 @@ std::string HintForLocation(const BackupTarget& target) {
 }
 
 std::string HintForScratch(const Error& error) {
-  const bool unusable = error == Errc::kIo && error.detail().find("scratch") != std::string::npos;
+  const bool unusable = error == Errc::kIo && error.detail().contains("scratch");
   return error == Errc::kNoSpace || unusable ? "choose another directory with --scratch" : "";
 }
 

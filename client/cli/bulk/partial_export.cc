@@ -31,7 +31,7 @@ input::InputOptions OptionsOfExport(RecordFormat format) {
 
 // Whether `rest`, which follows the last complete record, can be the start of another.
 bool IsRecordStart(RecordFormat format, std::string_view rest, bool first) {
-  if (format != RecordFormat::kCsv) return rest.find('\n') == std::string_view::npos;
+  if (format != RecordFormat::kCsv) return !rest.contains('\n');
   if (first) return rest.starts_with(kCsvHeader) || kCsvHeader.starts_with(rest);
   return !rest.ends_with('\n') || std::count(rest.begin(), rest.end(), '"') % 2 == 1;
 }

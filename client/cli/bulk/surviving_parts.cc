@@ -12,7 +12,7 @@
 
 namespace decree::cli {
 
-bool SurvivingParts::IsLost(ShardId part) const { return std::ranges::count(lost_, part) != 0; }
+bool SurvivingParts::IsLost(ShardId part) const { return std::ranges::contains(lost_, part); }
 
 bool SurvivingParts::LeaveOutLost(std::uint32_t root, const std::string& prefix,
                                   std::chrono::milliseconds timeout) {

@@ -58,7 +58,7 @@ std::optional<NodeIds> ResolveNodes(Context& context, const std::vector<std::str
   for (const std::string& name : names) {
     const auto node = ResolveNode(context, name, exit);
     if (!node) return std::nullopt;
-    if (std::ranges::count(nodes, *node) == 0) nodes.push_back(*node);
+    if (!std::ranges::contains(nodes, *node)) nodes.push_back(*node);
   }
   return nodes;
 }

@@ -74,8 +74,8 @@ Status IgnorePossibleExpiry(const std::string& name, const InputOptions& options
 }
 
 bool SuggestsExpiry(std::string_view name) {
-  return name.find("expir") != std::string_view::npos || name.starts_with("ttl") ||
-         name.ends_with("ttl") || name == "timetolive";
+  return name.contains("expir") || name.starts_with("ttl") || name.ends_with("ttl") ||
+         name == "timetolive";
 }
 
 }  // namespace

@@ -193,7 +193,7 @@ Status JsonRecords::ReadOtherField(const JsonField& field, const JsonItem& item,
   if (encoded) {
     fields.value_is_base64 = true;
     if (notes_.First(Topic::kBase64Flag)) notes_.Note("values are decoded as \"encoding\" says");
-  } else if (std::ranges::count(kRedisFields, field.name) == 0 || !IsRedisRecord(item)) {
+  } else if (!std::ranges::contains(kRedisFields, field.name) || !IsRedisRecord(item)) {
     return IgnoreField(field, item.line);
   } else if (field.name == "db") {
     if (!redis_database_) redis_database_ = field.text;

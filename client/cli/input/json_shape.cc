@@ -141,7 +141,7 @@ bool IsJson(const Sample& sample, const InputOptions& options) {
   const std::string_view openers = start.starts_with('{') ? "\"}'/" : "{[]\"";
   if (!start.starts_with('{') && !start.starts_with('[')) return false;
   if (!next.empty() && openers.find(next.front()) == std::string_view::npos) {
-    return line.find('\t') == std::string_view::npos && IsOneValue(line);  // as [1,2] is
+    return !line.contains('\t') && IsOneValue(line);  // as [1,2] is
   }
   if (sample.may_be_export) {
     if (!Trim(FirstLine(sample.text)).starts_with('{') || !line.starts_with('{')) return false;

@@ -209,9 +209,7 @@ std::string DescribeJson(const JsonShape& shape) {
 // etcd omits an empty value, so a dump made with --keys-only would empty every key. Keys and
 // values are base64 there, so these words can only be the names of fields.
 Status CheckHasValues(const Sample& sample, const InputOptions& options, InputNotes& notes) {
-  const auto has = [&sample](const char* name) {
-    return sample.text.find(name) != std::string_view::npos;
-  };
+  const auto has = [&sample](const char* name) { return sample.text.contains(name); };
   if (!has("\"key\"") || has("\"value\"") || !options.value_column.empty()) return {};
   const std::string problem =
       std::string(sample.complete ? "no record" : "none of the first records") +

@@ -85,7 +85,7 @@ class ItemBuilder {
     constexpr std::size_t kMaxNames = 64;
     constexpr std::size_t kMaxNameBytes = 256;
     std::string name = name_.substr(0, kMaxNameBytes);
-    if (other_members.size() < kMaxNames && std::ranges::count(other_members, name) == 0) {
+    if (other_members.size() < kMaxNames && !std::ranges::contains(other_members, name)) {
       other_members.push_back(std::move(name));
     }
   }

@@ -26,7 +26,7 @@ bool SettlesFormat(std::string_view head, const InputOptions& options) {
   const Sample first{head.substr(0, head.find('\n') + 1)};
   const std::string_view line = first.text.substr(0, first.text.find_first_of("\r\n"));
   if (options.skip > 0 || line.empty() || !text::IsText(line)) return false;
-  const bool has_tab = line.find('\t') != std::string_view::npos;
+  const bool has_tab = line.contains('\t');
   if (IsJson(first, options)) return !has_tab && IsJsonRecordLine(line, options);
   const bool tsv = options.format == FileFormat::kTsv || options.format == FileFormat::kTsvRaw;
   const bool stated = tsv || (options.format == FileFormat::kCsv && options.separator);

@@ -23,10 +23,10 @@ Dialect TsvDialect(const Sample& sample) {
     const std::size_t end = content.find_first_of("\r\n", at + 1);
     const std::string_view next = content.substr(at + 1, end - at - 1);
     if (end == std::string_view::npos && !sample.complete) break;
-    ends_line = Trim(next).empty() || next.find('\t') != std::string_view::npos;
+    ends_line = Trim(next).empty() || next.contains('\t');
     if (!ends_line) break;
   }
-  return {.cr_ends_line = ends_line || content.find('\n') == std::string_view::npos};
+  return {.cr_ends_line = ends_line || !content.contains('\n')};
 }
 
 Dialect CsvDialect(char separator) { return {.separator = separator, .csv = true}; }
@@ -109,9 +109,8 @@ bool SplitsEveryRow(const Fit& fit) { return fit.split > 0 && fit.unsplit == 0 &
 // A separator with which every row is CSV that has its tabs within quotes.
 std::optional<char> SeparatorAroundTabs(const Sample& sample, std::uint64_t skip) {
   const auto has_bare_tab = [](const TableRow& row) {
-    return std::ranges::any_of(row.cells, [](const Cell& cell) {
-      return !cell.quoted && cell.text.find('\t') != std::string::npos;
-    });
+    return std::ranges::any_of(
+        row.cells, [](const Cell& cell) { return !cell.quoted && cell.text.contains('\t'); });
   };
   for (const char separator : {',', ';', '|'}) {
     const std::vector<TableRow> rows = SampleRows(sample, CsvDialect(separator));
@@ -182,8 +181,7 @@ bool MayBeAssignment(const TableRow& row) {
   const std::string& key = row.cells.front().text;
   if (row.cells.size() == 1 || key.starts_with('#')) return true;
   // Base64 has = only at its end.
-  return key.substr(0, key.find_last_not_of('=') + 1).find('=') != std::string::npos ||
-         key.find(": ") != std::string::npos;
+  return key.substr(0, key.find_last_not_of('=') + 1).contains('=') || key.contains(": ");
 }
 
 }  // namespace

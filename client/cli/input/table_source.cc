@@ -188,7 +188,7 @@ class TableSource final : public RecordSource {
       return {};
     }
     if (options_.format == FileFormat::kTsvRaw) return {};
-    const bool escapes = cell.find('\\') != std::string::npos;
+    const bool escapes = cell.contains('\\');
     if (options_.format == FileFormat::kTsv) {
       const Status decoded = escapes ? DecodeEscapes(cell) : Status();
       if (decoded) return {};

@@ -19,11 +19,6 @@
 // neither block nor throw; a blocking call made there, on whichever client, returns
 // kInvalidArgument instead of waiting for itself.
 //
-// With g++ 12, put what holds text (ScanOptions, WatchOptions, SnapshotOptions, AdminCall,
-// WriteBatch, vectors, lambdas) into a variable before a co_await: that compiler destroys such
-// temporaries twice. Other options may be written in place:
-// co_await db.AsyncPut(key, value, {.ttl = 10s}, use_awaitable).
-//
 // Limits: keys 1..1024 bytes, values up to 1 MiB; both are any bytes. Larger ones are kTooLarge.
 #pragma once
 

@@ -172,7 +172,7 @@ Result<S3Settings> MakeS3Settings(std::string_view bucket, std::string_view path
     return used.error();
   }
 
-  settings.send_checksum = settings.endpoint.host.find(".amazonaws.com") != std::string::npos;
+  settings.send_checksum = settings.endpoint.host.contains(".amazonaws.com");
 
   settings.credentials.variables = {Variable("AWS_ACCESS_KEY_ID"),
                                     Variable("AWS_SECRET_ACCESS_KEY"),

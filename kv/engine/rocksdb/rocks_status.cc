@@ -21,8 +21,7 @@ std::string TextOf(const rocksdb::Status& status) {
 }
 
 bool Mentions(const rocksdb::Status& status, std::string_view text) {
-  return status.getState() != nullptr &&
-         std::string_view(status.getState()).find(text) != std::string_view::npos;
+  return status.getState() != nullptr && std::string_view(status.getState()).contains(text);
 }
 
 // An opening tries a file twice. If only the first attempt fails, RocksDB drops the error and
@@ -43,7 +42,7 @@ int ErrnoOf(const rocksdb::Status& status) {
 // It looks for a missing table under LevelDB's suffix too, and may report only that name.
 bool LacksAFile(const rocksdb::Status& status) {
   const std::string text = status.ToString();
-  const auto has = [&text](std::string_view part) { return text.find(part) != std::string::npos; };
+  const auto has = [&text](std::string_view part) { return text.contains(part); };
   return has(std::generic_category().message(ENOENT)) && !has("appending") &&
          (has(".sst") || has(".ldb") || has(".blob") || has("MANIFEST-"));
 }

@@ -64,8 +64,7 @@ struct ReadOptions {
   RetryPolicy retry = {};  // about failures that may pass
 };
 
-// Up to 255 bytes, kept in place: options that need no destructor may stand in a co_await
-// expression, where g++ 12 destroys other ones twice (decree/client.h).
+// Up to 255 bytes, kept in place, so that options need no allocation.
 class IdempotencyKey {
  public:
   static constexpr std::size_t kMaxBytes = 255;  // one more stands for all that is too long

@@ -56,7 +56,7 @@ class WatchHub final : private FeedListener, public std::enable_shared_from_this
     std::uint64_t sync_by = 0;   // the tick at which kSynced stops waiting for a cursor
     std::optional<Error> error;  // ends it once its items are taken
     bool proxied = false;
-    bool begun = false;  // it has got its first page
+    bool begun = false;   // it has got its first page
     bool current = true;  // as in WatchPage
     bool reads_values = false;
     bool woken = false;

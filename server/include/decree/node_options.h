@@ -17,6 +17,7 @@ namespace decree {
 // For NodeOptions::shards.
 inline constexpr std::uint32_t kAutoShards = UINT32_MAX;
 
+// NOLINTBEGIN(readability-redundant-member-init): callers may leave these out without a warning
 struct NodeOptions {  // only `dirs` is needed
   // One directory a disk, created if absent; at least one. A directory belongs to one node of one
   // cluster and to one process at a time.
@@ -136,5 +137,6 @@ struct NodeOptions {  // only `dirs` is needed
   // node without peers before Open returns. False on every node keeps a downgrade possible.
   bool auto_finalize = true;
 };
+// NOLINTEND(readability-redundant-member-init)
 
 }  // namespace decree

@@ -55,7 +55,7 @@ void CorsOrigins::Apply(const std::optional<std::string>& origin, HttpRequest* r
   if (!target || !IsData(target->path)) return;
   // Also without an Origin, or a cache would serve that response to a page that has one.
   request->cors_fields = "Vary: Origin\r\n";
-  if (!origin || std::ranges::find(origins_, *origin) == origins_.end()) return;
+  if (!origin || !std::ranges::contains(origins_, *origin)) return;
   request->from_cors_origin = true;
   request->cors_fields += "Access-Control-Allow-Origin: " + *origin +
                           "\r\nAccess-Control-Expose-Headers: ETag, Retry-After, Warning, "

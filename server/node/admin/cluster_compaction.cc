@@ -57,7 +57,7 @@ void ClusterCompaction::Send(Poll poll) {
   if (abandoned_) return;
   const ReplicaCompaction& replica = replicas_[poll.index];
   const auto& current = port_.state()->Shard(replica.shard)->entry.replicas;
-  if (std::ranges::count(current, replica.place.replica, &ReplicaPlace::replica) == 0) {
+  if (!std::ranges::contains(current, replica.place.replica, &ReplicaPlace::replica)) {
     Include(replica.shard);
     return Finish(poll.index, ReplicaCompaction::State::kMoved, {});
   }

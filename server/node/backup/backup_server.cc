@@ -34,7 +34,7 @@ class CheckpointWithState final : public store::SnapshotSource {
  public:
   CheckpointWithState(TransferSender::Files checkpoint, const AppliedState& state)
       : checkpoint_(std::move(checkpoint)), state_(Encode(state)), files_(checkpoint_->files()) {
-    DECREE_CHECK(std::ranges::count(files_, kAppliedFile, &store::SnapshotFile::name) == 0);
+    DECREE_CHECK(!std::ranges::contains(files_, kAppliedFile, &store::SnapshotFile::name));
     FileChecksum sum;
     sum.Add(state_);
     files_.push_back({std::string(kAppliedFile), state_.size(), sum.Get()});

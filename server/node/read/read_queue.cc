@@ -48,7 +48,8 @@ txn::AccessSet ReadSetOf(const ShardScan& scan) {
 }
 
 txn::AccessSet ReadSetOf(const ReplicaRead& read) {
-  return read.prefix ? txn::AccessSet{.ranges = {{*read.prefix, {}, {}}}} : txn::AccessSet();
+  if (!read.prefix) return {};
+  return {.ranges = {{*read.prefix, {}, {}}}};
 }
 
 }  // namespace

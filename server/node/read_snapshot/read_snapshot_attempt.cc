@@ -148,12 +148,11 @@ NodeId ReadSnapshotAttempt::PreferredHolder(const TakeReadSnapshot& request, Sha
   if (!request.reader && !request.backup) return leader;
   std::vector<NodeId> voters = VotersOf(shard);
   if (!request.backup)
-    return std::ranges::count(voters, request.reader) != 0 ? request.reader : leader;
+    return std::ranges::contains(voters, request.reader) ? request.reader : leader;
   const BackupSources& sources = *request.backup;
-  std::erase_if(voters,
-                [&](NodeId node) { return std::ranges::count(sources.avoided, node) != 0; });
+  std::erase_if(voters, [&](NodeId node) { return std::ranges::contains(sources.avoided, node); });
   const auto wanted = sources.wanted.find(shard);
-  if (wanted != sources.wanted.end() && std::ranges::count(voters, wanted->second) != 0) {
+  if (wanted != sources.wanted.end() && std::ranges::contains(voters, wanted->second)) {
     return wanted->second;
   }
   std::erase(voters, leader);

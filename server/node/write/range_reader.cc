@@ -125,7 +125,7 @@ void RangeReader::OnPage(const Range& range, Result<store::RangeRows> rows, Inst
 }
 
 bool RangeReader::IsKept(const Range& range) const {
-  return std::ranges::find(kept_, range, &Kept::range) != kept_.end();
+  return std::ranges::contains(kept_, range, &Kept::range);
 }
 
 void RangeReader::Keep(const Range& range) {

@@ -190,13 +190,13 @@ SpaceGate::OtherVoters SpaceGate::CountOtherVoters(const ReplicaHost& host) cons
 
 bool SpaceGate::IsOutOfService(ShardId shard, const ReplicaPlace& place) const {
   const SpaceShortage& shortage = cluster_.shortage;
-  return std::ranges::count(cluster_.silent_nodes, place.node) != 0 ||
-         std::ranges::count(shortage.unusable_disks, place.disk) != 0 ||
+  return std::ranges::contains(cluster_.silent_nodes, place.node) ||
+         std::ranges::contains(shortage.unusable_disks, place.disk) ||
          std::ranges::binary_search(shortage.stale_replicas, ReplicaKey{shard, place.replica});
 }
 
 bool SpaceGate::IsKnownFull(Incarnation disk) const {
-  return std::ranges::count(cluster_.shortage.full_disks, disk) != 0;
+  return std::ranges::contains(cluster_.shortage.full_disks, disk);
 }
 
 Instant SpaceGate::Now() const { return worker_.executor().Now(); }

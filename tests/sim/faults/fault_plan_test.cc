@@ -59,7 +59,8 @@ TEST(FaultPlanTest, ASubsetOfASeedsPlanHoldsThoseFaultsUnchangedAndOnlyThoseHapp
   EXPECT_EQ(Describe(some.plan[0]), Describe(all.plan[1]));
   EXPECT_EQ(Describe(some.plan[1]), Describe(all.plan[2]));
   EXPECT_LE(some.faults.size(), 4u);
-  EXPECT_TRUE(RunSeed({.seed = 3, .small = true, .faults = {{}}}).faults.empty());
+  EXPECT_TRUE(
+      RunSeed({.seed = 3, .small = true, .faults = std::set<std::uint32_t>()}).faults.empty());
 }
 
 }  // namespace

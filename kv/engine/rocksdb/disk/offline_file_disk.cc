@@ -228,7 +228,7 @@ Status OfflineFileDisk::ReadMeta() {
   if (!names) return names.error();
   const Result<std::string> directory = WithCorrectCurrent(meta_path_, meta_damage_);
   if (!directory) return directory.error();
-  if (*directory == meta_path_ && std::ranges::count(*names, "CURRENT") == 0) {
+  if (*directory == meta_path_ && !std::ranges::contains(*names, "CURRENT")) {
     return Error(Errc::kCorruption, meta_path_ + "/CURRENT is missing");
   }
   Result<StoredFacts> stored = ReadStoredFacts(meta_path_, *directory, *shared_);
@@ -298,7 +298,7 @@ Result<OfflineDisk::Rows> OfflineFileDisk::ReadRows(ReplicaKey key) {
   const std::string original = *directory;
   directory = WithCorrectCurrent(original, rows.bad_current);
   if (!directory) return directory.error();
-  if (!rows.bad_current && std::ranges::count(*names, "CURRENT") == 0) {
+  if (!rows.bad_current && !std::ranges::contains(*names, "CURRENT")) {
     return Error(Errc::kCorruption, original + "/CURRENT is missing");
   }
   auto database = OpenDamagedRocksDatabase(*directory, shared_);

@@ -34,7 +34,7 @@ Result<std::string> ReadCurrent(Files& files, const std::string& directory) {
 Result<std::optional<std::string>> FindCurrentManifest(Files& files, const std::string& directory) {
   const Result<std::vector<std::string>> names = ListIfPresent(files, directory);
   if (!names) return names.error();
-  if (std::ranges::count(*names, "CURRENT") == 0) return std::optional<std::string>();
+  if (!std::ranges::contains(*names, "CURRENT")) return std::optional<std::string>();
   const Result<std::string> current = ReadCurrent(files, directory);
   if (!current) return current.error();
   for (const std::string& name : *names) {
@@ -68,7 +68,7 @@ Result<std::optional<std::string>> FindCorrectCurrent(Files& files, const std::s
   if (!names) return names.error();
   if (std::ranges::count_if(*names, IsManifest) != 1) return std::optional<std::string>();
   const std::string correct = *std::ranges::find_if(*names, IsManifest) + "\n";
-  if (std::ranges::count(*names, "CURRENT") == 0) return std::optional(correct);
+  if (!std::ranges::contains(*names, "CURRENT")) return std::optional(correct);
   const Result<std::string> current = ReadCurrent(files, directory);
   if (!current) return current.error();
   return *current == correct ? std::optional<std::string>() : correct;

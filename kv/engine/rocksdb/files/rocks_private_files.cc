@@ -40,8 +40,9 @@ class PrivateFileSystem : public rocksdb::FileSystemWrapper {
 
 }  // namespace
 
-std::shared_ptr<rocksdb::FileSystem> WithPrivateFiles(std::shared_ptr<rocksdb::FileSystem> target) {
-  return std::make_shared<PrivateFileSystem>(std::move(target));
+std::shared_ptr<rocksdb::FileSystem> WithPrivateFiles(
+    const std::shared_ptr<rocksdb::FileSystem>& target) {
+  return std::make_shared<PrivateFileSystem>(target);
 }
 
 }  // namespace decree::store

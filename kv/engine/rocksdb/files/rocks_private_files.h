@@ -8,6 +8,7 @@
 namespace decree::store {
 
 // Makes each new file and directory private. `target` must be backed by the system's file system.
-std::shared_ptr<rocksdb::FileSystem> WithPrivateFiles(std::shared_ptr<rocksdb::FileSystem> target);
+std::shared_ptr<rocksdb::FileSystem> WithPrivateFiles(
+    const std::shared_ptr<rocksdb::FileSystem>& target);
 
 }  // namespace decree::store

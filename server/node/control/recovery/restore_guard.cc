@@ -240,7 +240,7 @@ bool RestoreGuard::StaysStale(DiskState& disk, const StaleReplica& replica, cons
   const ReplicaKey key = replica.key;
   const ShardEntry* shard = map.Find(key.shard);
   if (shard == nullptr ||
-      std::ranges::count(shard->replicas, key.replica, &ReplicaPlace::replica) == 0) {
+      !std::ranges::contains(shard->replicas, key.replica, &ReplicaPlace::replica)) {
     const auto shell = disk.catalog->LoadShell(key);
     return !shell || (*shell && !(*shell)->removed);
   }
