@@ -22,7 +22,7 @@ EXPORTED = {
 } | {
     "decree::" + name for name in
     ("ParseClientUri", "ParseDuration", "WatchStream::Next", "WatchStream::cursor",
-     "Transaction::Get", "Transaction::Put", "Transaction::Del",
+     "WatchStream::current", "Transaction::Get", "Transaction::Put", "Transaction::Del",
      "Transaction::Add", "Transaction::Count", "Transaction::MultiGet", "Transaction::Scan",
      "RowRange::RowRange", "RowRange::begin", "RowRange::Advance",
      "ErrcName", "IsRetryable", "MaybeApplied", "DecreeCategory", "make_error_code",

@@ -114,7 +114,7 @@ json::array IntervalsJson(const Recording& run, const std::vector<Interval>& sec
     if (after != all.end()) calm.push_back(&*after);
     // With CPU limits, the sides of a join or drain differ by design. That with fewer nodes counts.
     if (limited && calm.size() == 2 && one->name == "add_node") calm.pop_back();
-    if (limited && calm.size() == 2 && one->name == "drain") calm.erase(calm.begin());
+    if (limited && calm.size() == 2 && one->name == "drain") calm = {calm.back()};
     json::object cost = CompareWithCalm(*one, calm, seconds);
     const json::object moves = MovesJson(run.moved, one->name);
     if (moves.at("done") != 0) cost["pause_ms"] = moves.at("switch_pause_waited_median_ms");
