@@ -85,7 +85,10 @@ void Caller::OnAlarm(std::uint64_t id) {
   if (executor_.Now() >= call.deadline) return GiveUp(call);
   if (call.phase == Phase::kSent) return OnSilence(call);
   if (call.phase == Phase::kQueued) return OnLongWaitInQueue(call);
-  if (call.phase == Phase::kPaused) return Advance(call);
+  // The deadline would cut off so late an attempt, and turn a refusal into an unknown outcome.
+  const bool too_late =
+      call.Writes() && call.attempts.unanswered == 0 && call.NearsItsDeadline(executor_.Now());
+  if (call.phase == Phase::kPaused && !too_late) return Advance(call);
   SetAlarm(call, kNever);
 }
 

@@ -500,6 +500,14 @@ TEST_F(CallerTest, AnsweredOperationsLeaveNoTasksBehind) {
   EXPECT_EQ(executor_.pending(), 0u);
 }
 
+TEST_F(CallerTest, AWriteThatIsAlwaysRefusedEndsWithAKnownOutcome) {
+  caller_->OfferMap(MapOf({1}));
+  ASSERT_EQ(Do(PutOperation("k")).code, Errc::kOk);
+  courier_.delay = 20ms;
+  courier_.on_call = [](const SeenCall&) { return Refuses(Errc::kUnavailable); };
+  for (int i = 0; i < 50; ++i) EXPECT_EQ(Do(PutOperation("k")).code, Errc::kUnavailable);
+}
+
 TEST_F(CallerTest, TooManyOperationsAreRefusedAtTheDoor) {
   courier_.on_map = nullptr;
   std::map<Errc, int> answers;

@@ -60,10 +60,10 @@ TEST_F(HttpBatchTest, ConditionsAndBytesGetToTheLogAsTheyWereWritten) {
   EXPECT_EQ(sent.ops[2].kind, BatchOpKind::kCheck);
   EXPECT_EQ(sent.ops[2].key, "\xc3\xa9");
   EXPECT_EQ(sent.ops[3].condition.kind, ConditionKind::kNone);
+  EXPECT_EQ(sent.ops[3].ttl_ms, 500u);
   Batch(R"({"op":"check","key":"none","if_version":"0"})");
   EXPECT_EQ(store.last.ops[0].condition.kind, ConditionKind::kVersionIs);
   EXPECT_EQ(store.last.ops[0].condition.version, 0u) << "it must not be there";
-  EXPECT_EQ(sent.ops[3].ttl_ms, 500u);
 }
 
 TEST_F(HttpBatchTest, AGetHasTheValueOrVersionZero) {
