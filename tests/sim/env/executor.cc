@@ -8,11 +8,11 @@ namespace decree::sim {
 Nanos Clock::WorldTime(Instant local) const {
   constexpr Nanos kFar = Nanos{1} << 60;
   if (local.ns >= kFar) return kFar;
-  Nanos world = (local.ns - start) / (1'000'000 + drift_ppm) * 1'000'000;
-  while (At(world) < local) {
-    world += std::max<Nanos>(1, (local - At(world)).count() - std::max<Nanos>(drift_ppm, 0) * 2);
-  }
-  return world;
+  const Nanos elapsed = local.ns - start;
+  const Nanos period = kMillis + drift_ppm;
+  const Nanos millis = std::max<Nanos>(0, (elapsed - kMillis + period) / period);
+  const Nanos within = elapsed - millis * period;
+  return millis * kMillis + (within > std::max<Nanos>(0, -drift_ppm) ? within : 0);
 }
 
 WallMs Clock::WallAt(Nanos world) const {

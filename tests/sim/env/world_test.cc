@@ -168,6 +168,17 @@ TEST(ExecutorTest, TimersDoNotRunEarlyOnADriftingClock) {
   }
 }
 
+TEST(ExecutorTest, WorldTimeIsTheFirstMomentAtWhichAClockHasReachedATime) {
+  for (const std::int64_t ppm : {-83'000, 0, 83'000}) {
+    const Clock clock{123'456'789, ppm, 0};
+    for (Instant local{clock.start + kMillis}; local.ns < clock.start + 4 * kMillis;
+         local.ns += 250) {
+      const Nanos world = clock.WorldTime(local);
+      ASSERT_TRUE(clock.At(world - 1) < local && local <= clock.At(world)) << local.ns;
+    }
+  }
+}
+
 TEST(ExecutorTest, TimersOfAClockThatJumpedAheadAreDueSoMuchEarlier) {
   World world(1);
   const auto life = NewLife(1);
