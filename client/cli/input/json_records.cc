@@ -59,6 +59,14 @@ bool IsRedisRecord(const JsonItem& item) {
          std::ranges::count(kTypes, NormalizeName(type->text)) > 0;
 }
 
+// Whether `field` could have been selected instead, as "value_b64" beside "value".
+bool Rivals(const JsonField& field, const JsonSelection& selected, const std::string& column) {
+  if (selected.top() == nullptr) return false;
+  const std::string& name = selected.top()->name;
+  if (!column.empty()) return field.name == name;
+  return EqualIgnoringCase(field.name, name) || EqualIgnoringCase(field.name, name + "_b64");
+}
+
 Error KeyIsNotText(const JsonField& key) {
   return Invalid("\"" + Excerpt(key.name) + "\" must be a string, found " + KindName(key.kind) +
                  (key.kind == JsonKind::kObject
@@ -137,7 +145,11 @@ Result<Record> JsonRecords::Convert(const JsonItem& item) {
   fields.ttl_unit = options_.ttl_unit;
   for (const JsonField& field : item.fields) {
     if (&field == selected_key.top() || &field == selected_value.top() || !IsSet(&field)) continue;
-    const Status read = ReadOtherField(field, item, fields);
+    const bool rivals = Rivals(field, selected_key, options_.key_column) ||
+                        Rivals(field, selected_value, options_.value_column);
+    const Status read =
+        rivals ? Invalid("\"" + Excerpt(field.name) + "\" is a second key or value; remove one")
+               : ReadOtherField(field, item, fields);
     if (read) continue;
     state_.status = InvalidAt(item.line, read.error().detail());
     return read.error();

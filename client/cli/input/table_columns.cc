@@ -102,6 +102,10 @@ Result<Columns> WithHeader(const TableRow& header, const std::vector<std::string
   for (std::size_t i = 0; i < names.size(); ++i) {
     if (i == *key || i == *value) continue;
     if (const FieldRole role = RoleOf(names[i], options); role != FieldRole::kNone) {
+      if (repeated(i)) {
+        return InvalidAt(header.line,
+                         "two columns are named \"" + Excerpt(names[i]) + "\"; remove one");
+      }
       columns.extra.emplace_back(i, role);
     } else {
       notes.Ignore("column", header.cells[i].text);

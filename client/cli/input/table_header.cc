@@ -179,16 +179,17 @@ Result<const TableRow*> FindHeader(const std::vector<TableRow>& rows, const Dial
   });
   const TableRow* first = found == rows.end() ? nullptr : &*found;
   const TableRow* named = FindNamedHeader(rows, options);
-  // Only titles are above it, or a blank line sets it apart.
-  const bool leads =
-      named != nullptr && (first == nullptr || named <= first || named->line > named[-1].line + 1);
+  const bool leads = named != nullptr && (first == nullptr || named <= first);  // below only titles
   if (NamesColumns(options)) {
     if (named != nullptr) return named;
     const TableRow& row = first == nullptr ? rows.front() : *first;
     return InvalidAt(row.line, "--key-column or --value-column names a column that is not among " +
                                    ListCells(row));
   }
-  if (options.header == true) return leads ? named : first == nullptr ? &rows.front() : first;
+  if (options.header == true) {
+    if (leads || (named != nullptr && named->line > named[-1].line + 1)) return named;
+    return first == nullptr ? &rows.front() : first;
+  }
   // An export has no header, and may hold any record. It sets such a first one below an empty line.
   const bool stated_export = may_be_export && options.format == FileFormat::kTsv;
   const bool like_export =

@@ -32,7 +32,7 @@ TEST(RecordReaderTest, EverySpellingGivesTheSameRecords) {
            "key, value\ncity/1, \"Oslo\"\ncity/2, Lima\n",
            "sep=;\nkey;value\ncity/1;Oslo\ncity/2;Lima\n",
            "\"Cities\" 2024,\n# by id, name\nkey,value\ncity/1,Oslo\ncity/2,Lima\n",
-           "Exported,today\n\nname,value\ncity/1,Oslo\ncity/2,Lima\n",
+           "Exported today\n\nname,value\ncity/1,Oslo\ncity/2,Lima\n",
            "Cities\nvalue\tkey\nOslo\tcity/1\nLima\tcity/2\n",
            "key\tvalue\ncity/1\tOslo\ncity/2\tLima\n",
            "Cities\t\n\t\nName\tValue\ncity/1\tOslo\ncity/2\tLima\n",
@@ -81,6 +81,7 @@ TEST(RecordReaderTest, AmbiguousFilesNameTheLineAndTheFlagThatSettlesThem) {
       {"\nu/1\tAda\tRome\n", "line 2", "--value-column", {.value_column = "3"}, {{"u/1", "Rome"}}},
       {"d\tC:\\Users\n", "line 1", "tsv-raw", {FileFormat::kTsvRaw}, {{"d", "C:\\Users"}}},
       {"By,me\nkey,value\na,1\n", "line 2", "--skip 1", {.header = true, .skip = 1}, {{"a", "1"}}},
+      {"x,1\n\nkey,value\na,1\n", "line 3", "--header", {.header = true}, {{"a", "1"}}},
       {"id,name,value\n1,a,b\n", "line 1", "--key-column", {.key_column = "ID"}, {{"1", "b"}}},
       {R"([{"id":1,"value":"b"}])", "line 1", "--key-column", {.key_column = "id"}, {{"1", "b"}}},
       {R"([{"key":"a","flags":0,"value":"b"}])",
@@ -93,6 +94,14 @@ TEST(RecordReaderTest, AmbiguousFilesNameTheLineAndTheFlagThatSettlesThem) {
     const Reading reading = ReadFile(c.file);
     EXPECT_THAT(reading.refusal, testing::AllOf(HasSubstr(c.line), HasSubstr(c.flag))) << c.file;
     ExpectPairs(c.file, c.pairs, c.options);
+  }
+}
+
+TEST(RecordReaderTest, RefusesARecordWithTwoFieldsOfOneMeaning) {
+  for (const char* file :
+       {R"({"key":"a","value":"1","key":"b"})", R"({"key":"a","value":"1","value_b64":"Mg=="})",
+        "key,value,ttl,TTL\na,1,1h,\n"}) {
+    EXPECT_THAT(ReadFile(file).refusal, HasSubstr("remove one")) << file;
   }
 }
 
