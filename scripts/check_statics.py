@@ -37,8 +37,10 @@ ALLOWED = re.compile("|".join([
     r"boost::asio::ssl::detail::openssl_init(<true>::instance_|_base::instance\(\)::init)",
 ]))
 REGISTER_DESTRUCTOR = {"__cxa_atexit", "__cxa_thread_atexit"}
-# An array is not passed to those calls. It is known only to the function that destroys it.
-ARRAY_DESTRUCTORS = ("__tcf_", "__cxx_global_array_dtor")
+# An array is not passed to those calls. It is known only to the function that destroys it, whose
+# name GCC forms from the array's.
+GCC_ARRAY_DESTRUCTOR = "__tcf"
+ARRAY_DESTRUCTORS = (GCC_ARRAY_DESTRUCTOR, "__cxx_global_array_dtor")
 ADVICE = """\
 Library code must have no static or thread-local object with a destructor, because it can run during
 exit. Use constexpr, a function's `static const auto* const name = new ...`, or PerThread. In
@@ -133,6 +135,9 @@ class ObjectFile:
         objects = {symbol for symbol in self.symbols
                    if self.is_writable_object(symbol) and not symbol.name.startswith("__")}
         for function, table in self.registering_functions():
+            if function.name.startswith(GCC_ARRAY_DESTRUCTOR):
+                yield function.name.removeprefix(GCC_ARRAY_DESTRUCTOR)
+                continue
             code = self.sections[function.section].offset
             references = []
             for at, index, addend in sorted(self.rows(table, "<Q4xIq")):

@@ -53,7 +53,7 @@ class CheckStaticsTest(unittest.TestCase):
 
     def refused_in(self, code: str, flags: str) -> set[str]:
         self.source.write_text(code)
-        subprocess.run([COMPILER, "-std=c++20", "-fPIC", *flags.split(), "-c", self.source],
+        subprocess.run([COMPILER, "-std=c++23", "-fPIC", *flags.split(), "-c", self.source],
                        cwd=self.folder, check=True)
         return self.refused_by(sys.executable, ROOT / "scripts/check_statics.py", "sample.o")
 
