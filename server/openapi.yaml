@@ -1676,7 +1676,7 @@ components:
       required: [role, hash]
       properties:
         role: {$ref: '#/components/schemas/Role'}
-        prefix: {type: [string, 'null'], maxLength: 1024, description: Limit access to keys with this prefix}
+        prefix: {type: [string, 'null'], maxLength: 1024, description: Limit access to keys with this prefix. An empty one gets 400.}
         hash: {type: string, pattern: '^sha256:[0-9a-f]{64}$', description: SHA-256 of the token text}
     Role: {type: string, enum: [read, write, admin]}
     Settings:

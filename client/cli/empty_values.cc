@@ -29,7 +29,8 @@ std::optional<std::string> FindEmptyOption(const CLI::App& app) {
     const CLI::App& command = *commands.back();
     commands.pop_back();
     for (const CLI::Option* option : command.get_options()) {
-      if (!option->nonpositional()) continue;
+      const std::string name = option->get_name();
+      if (!option->nonpositional() && name != "FILE" && name != "FOLDER") continue;
       if (std::ranges::any_of(option->results(), &std::string::empty)) return option->get_name();
       std::string variable = option->get_envname();
       if (option->count() == 0 && IsEmptyVariable(variable)) return variable;

@@ -67,6 +67,7 @@ Result<std::optional<objects::Location>> LocationOf(const std::string& target, b
 Status CheckRestoreOptions(const RestoreOptions& options, bool from_location) {
   const auto bad = [](const char* what) { return Error(Errc::kInvalidArgument, what); };
   if (options.at && !from_location) return bad("`at` needs the URL of a location, not a directory");
+  if (options.prefix == "") return bad("`prefix` is empty; leave it unset for a whole restore");
   if (options.overwrite && !options.prefix) return bad("`overwrite` needs `prefix`");
   return {};
 }

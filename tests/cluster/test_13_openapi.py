@@ -86,6 +86,7 @@ def test_answers_are_as_described(cluster):
     judge.answer(first, "put", *own, token, status="201")
     judge.answer(first, "put", *own, token)
     judge.answer(first, "put", *own, token.replace(b'"prefix": "a"', b'"prefix": null'))
+    judge.answer(first, "put", *own, token.replace(b'"prefix": "a"', b'"prefix": ""'), status="400")
     judge.answer(fourth, "get", "/v1/admin/tokens")
     judge.answer(first, "delete", *own)
     judge.answer(first, "delete", *own, status="404")

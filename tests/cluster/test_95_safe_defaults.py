@@ -54,7 +54,7 @@ def test_rows_are_private_wherever_they_are_written(cluster):
     (out / "existing").mkdir(parents=True)
     for command in (("compact",), ("backup", out / "existing"), ("backup", out / "new"),
                     ("backup", f"file://{out}/location"), ("export", out / "all.jsonl"),
-                    ("export", out / "all.csv.gz")):
+                    ("export", out / "all.csv.gz"), ("debug", "bundle", out / "bundle")):
         done = cluster.cli(*map(str, command))
         expect(done.returncode == 0, f"{done}")
     node.terminate()
@@ -90,6 +90,7 @@ def test_an_empty_option_widens_no_command(cluster):
                              ("node", "drain", "1", "--for"), ("get", "k", "--tls-ca")):
         _expect_empty(cluster, option, "decree", *endpoints, *command, option, "")
         _expect_empty(cluster, option, "decree", *endpoints, *command, option + "=")
+    _expect_empty(cluster, "FILE", "decree", *endpoints, "export", "")
     for name in ("DECREE_TLS_CA", "DECREE_TOKEN", "DECREE_TOKEN_FILE"):
         _expect_empty(cluster, name, "decree", *endpoints, "get", "k", **{name: ""})
 

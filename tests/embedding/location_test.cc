@@ -110,7 +110,8 @@ TEST_F(LocationTest, RefusesRemoteTargetsAndOptionsThatDoNotFit) {
   for (const Status& refused :
        {node->Backup("-"), node->Backup("vault:/srv/night"), node->Restore("gs://bucket/night"),
         node->BackupWithOptions(directory, {.take_over = true}),
-        node->Restore(directory, {.at = Clock::now()}), node->Restore(url_, {.overwrite = true})}) {
+        node->Restore(directory, {.at = Clock::now()}), node->Restore(url_, {.overwrite = true}),
+        node->Restore(url_, {.prefix = "", .overwrite = true})}) {
     EXPECT_EQ(refused.error(), Errc::kInvalidArgument);
   }
   EXPECT_FALSE(std::filesystem::exists(directory));

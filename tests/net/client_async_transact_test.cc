@@ -97,7 +97,10 @@ TEST_P(ClientAsyncTransactTest, ErrorsNameTheTransactionAndTheOption) {
     }
   };
   const std::string late = db().Transact(too_slow, {.timeout = 1ms}).error().detail();
-  EXPECT_TRUE(late.starts_with("the transaction failed to read a key")) << late;
+  // A get reads its key, and then validates the earlier ones.
+  EXPECT_TRUE(late.starts_with("the transaction failed to read a key") ||
+              late.starts_with("the transaction failed to check its reads"))
+      << late;
   EXPECT_TRUE(late.ends_with("raise TransactOptions::timeout")) << late;
 }
 

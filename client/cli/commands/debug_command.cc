@@ -108,6 +108,10 @@ class Bundle {
   }
   void Write(const std::string& name, const std::string& text) {
     std::ofstream file(folder_ / name, std::ios::binary);
+    using std::filesystem::perms;
+    std::error_code unsupported;  // The folder is private in any case.
+    std::filesystem::permissions(folder_ / name, perms::owner_read | perms::owner_write,
+                                 unsupported);
     file << text;
     file.close();
     written_ = written_ && file;

@@ -41,8 +41,9 @@ int AddTokenFor(Context& context, const TokenArgs& args) {
   const TokenEntry entry{args.name, {ParseRole(args.role), args.prefix}, HashToken(token)};
   if (const Status sound = CheckTokenInput(entry); !sound) return context.Fail(sound.error());
   int exit = kExitOk;
-  const json::object asked{
-      {"role", args.role}, {"prefix", args.prefix}, {"hash", ToText(entry.hash)}};
+  json::object asked{{"role", args.role}};
+  if (!args.prefix.empty()) asked["prefix"] = args.prefix;
+  asked["hash"] = ToText(entry.hash);
   auto answer = context.Admin("PUT", kTokens + ("/" + args.name), asked, &exit);
   if (!answer || !answer->is_object()) return exit;
   if (context.json_wanted()) {

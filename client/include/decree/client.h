@@ -274,8 +274,8 @@ class Client {
   // The same, with the whole result of each operation: the values of gets and adds too.
   Result<std::vector<OpResult>> Execute(const WriteBatch& batch, BatchOptions options = {}) const;
   // Runs the function on this thread, and commits its writes if nothing that it read has changed.
-  // Otherwise runs it again, even after an error or exception: decree/transaction.h says how to
-  // cancel. If the reads still hold, that error is returned or thrown, and nothing is written.
+  // Otherwise runs it again, as it does after a read that failed with kConflict. Any other error or
+  // exception of the function is returned or thrown, and nothing is written.
   // kConflict: every run until the timeout met a change.
   // kOutcomeUnknown: the last run may have committed.
   Status Transact(const Transaction::Function& function, TransactOptions options = {}) const;

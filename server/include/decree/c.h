@@ -242,8 +242,8 @@ int decree_put(decree_t* db, const char* key, size_t key_size, const char* value
 int decree_delete(decree_t* db, const char* key, size_t key_size,
                   const decree_write_options_t* options, int* deleted, decree_error_t** error);
 
-// Starts a scan in key order and fetches its first page. Its rows are not of one instant.
-// Free the iterator with decree_iterator_free.
+// Starts a scan in key order and fetches its first page. Its rows show one instant, unless
+// DECREE_PER_SHARD is set. Free the iterator with decree_iterator_free.
 int decree_scan(decree_t* db, const decree_scan_options_t* options, decree_iterator_t** iterator,
                 decree_error_t** error);
 // Sets `row` to the next row, or to NULL at the end. The row is valid until the next call on the
@@ -316,8 +316,7 @@ void decree_results_free(decree_results_t* results);
 
 // Returns DECREE_OK to commit. Any other code discards the writes, and decree_transact returns it,
 // or DECREE_CANCELLED if it is no decree_code. `txn` is valid until the function returns.
-// If the run's reads have changed, its code is dropped, and the next run can commit. To cancel, set
-// a flag in `context`, and return an error before the first read whenever it is set.
+// After a read has failed with DECREE_CONFLICT, the function runs again whatever it returns.
 typedef int (*decree_transaction_function_t)(decree_transaction_t* txn, void* context);
 // Runs the function, and commits its writes if nothing that it read has changed. Otherwise it runs
 // it again, and returns DECREE_CONFLICT at the timeout (0: the connection's). Reads see the run's

@@ -19,8 +19,9 @@ json::object TokenJson(const TokenEntry& token) {
 Result<std::string> ReadText(const json::object& fields, const char* name) {
   const json::value* value = fields.if_contains(name);
   if (!value) return std::string();
-  if (value->is_string()) return std::string(value->get_string());
-  return Error(Errc::kInvalidArgument, std::string("'") + name + "' must be a string");
+  if (value->is_string() && *value != "") return std::string(value->get_string());
+  return Error(Errc::kInvalidArgument,
+               std::string("'") + name + "' must be a string that is not empty, or be left out");
 }
 
 Result<TokenEntry> ReadToken(const AdminCall& call) {
