@@ -310,7 +310,8 @@ void Machine::JumpAhead(Nanos by) {
 void Machine::Freeze(Nanos duration) {
   if (!up() || running_->life->paused_until > world_.now()) return;
   world_.Trace("freeze", options_.id, static_cast<std::uint64_t>(duration));
-  options_.clock.start -= duration;
+  Clock& clock = options_.clock;  // With drift, it would advance by another time than the world.
+  clock.start -= (clock.At(world_.now() + duration) - clock.At(world_.now())).count();
   world_.Hurry(*running_->life, -duration);
   Pause(duration);
 }
