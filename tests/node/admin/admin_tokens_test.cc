@@ -11,8 +11,8 @@ using ::testing::Not;
 class AdminTokensTest : public AdminServiceTest {
  protected:
   static std::string Body(const std::string& role, char digit, const std::string& prefix = "") {
-    return R"({"role":")" + role + R"(","prefix":")" + prefix + R"(","hash":"sha256:)" +
-           std::string(64, digit) + "\"}";
+    const std::string limit = prefix.empty() ? "" : R"(","prefix":")" + prefix;
+    return R"({"role":")" + role + limit + R"(","hash":"sha256:)" + std::string(64, digit) + "\"}";
   }
   // As nodes do it, all but those that are silent.
   void ReportFrom(NodeId node, int times = 20) {
