@@ -100,7 +100,7 @@ constexpr FormerFailure kFormerFailures[] = {
     {3'400'117, "a local read ignored an overdue lock on a range"},
     {94, "the simulator's slow clock went back at each millisecond"},
     {7'310'068, "a replica reopened without the promise that an overlapping opening had queued"},
-    {1320408613, "a freeze set a slow clock back"},
+    {1'320'408'613, "a freeze set a slow clock back"},
 };
 
 TEST(SeedsTest, SeedsThatFailedOnceKeepEveryRule) {
