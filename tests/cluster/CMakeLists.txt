@@ -50,8 +50,6 @@ if(TARGET decreed AND TARGET decree)
     decree_cluster_test(embedded_chaos_test embedded_chaos.py --minutes 0.3)
     set_tests_properties(chaos_test chaos_zone_test embedded_chaos_test
       PROPERTIES SKIP_RETURN_CODE 77)
-    add_dependencies(for_embedded_chaos_test decree-checked-node)
-    add_dependencies(for_stress_test decree-checked-node)
     decree_label(slow chaos_test chaos_zone_test embedded_chaos_test)
     # These mostly wait, so unit tests run beside them.
     set_tests_properties(cluster_test cluster_test_slow cluster_hurt_test cluster_hurt_test_slow

@@ -30,6 +30,19 @@ def _expect_named(node, file):
     expect(answer.status == 503 and str(file).encode() in answer.body, f"{answer}")
 
 
+def test_a_table_that_lacks_a_few_bytes_is_named(cluster):
+    node = cluster.first(1, "--replicas", "1")
+    run(cluster, "rebalance", "off")
+    cluster.join()
+    expect(node.call("PUT", "/v1/kv/k", b"v").status < 300, "a put")
+    run(cluster, "backup", cluster.path("flush"))
+    node.terminate()
+    table, = Path(node.folder).glob("rows/0-*/*.sst")
+    os.truncate(table, table.stat().st_size - 4)
+    node.start()
+    _expect_named(node, table)
+
+
 def test_a_request_names_the_file_that_took_its_disk_out_of_service(cluster):
     node = cluster.first(1, "--data", cluster.path("second"))
     current, _ = _stop_and_damage(cluster, node)

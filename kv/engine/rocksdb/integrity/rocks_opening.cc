@@ -2,6 +2,7 @@
 
 #include <rocksdb/db.h>
 #include <rocksdb/metadata.h>
+#include <rocksdb/sst_file_reader.h>
 
 #include <algorithm>
 #include <boost/algorithm/string/replace.hpp>
@@ -59,11 +60,28 @@ std::string FindDifference(const std::shared_ptr<RocksDatabase>& opened,
   return found == listed.end() ? std::string() : "it still lists " + *found;
 }
 
+// Some errors in the end of a table name only the manifest that lists it.
+Error NameDamagedTable(const RocksShared& shared, const std::string& path, const Error& error) {
+  if (error != Errc::kCorruption || error.detail().contains(".sst")) return error;
+  const Result<std::vector<std::string>> names = ListIfPresent(*shared.files(), path);
+  if (!names) return error;
+  std::string detail = error.detail();
+  for (const std::string& name : *names) {
+    if (!name.ends_with(".sst")) continue;
+    const std::string table = PathIn(path, name);
+    if (rocksdb::SstFileReader(shared.ReadOnlyRowOptions()).Open(table).IsCorruption()) {
+      detail += "; " + table + " is not a whole table";
+    }
+  }
+  return {error.code(), std::move(detail)};
+}
+
 // Passes the database on only if it has the expected state.
 Result<std::shared_ptr<RocksDatabase>> Compared(Result<std::shared_ptr<RocksDatabase>> opened,
-                                                Files& files, const std::string& path,
+                                                const RocksShared& shared, const std::string& path,
                                                 const RowsState& expected) {
-  if (!opened) return NameDamagedFile(files, path, opened.error());
+  Files& files = *shared.files();
+  if (!opened) return NameDamagedTable(shared, path, NameDamagedFile(files, path, opened.error()));
   if (DECREE_BUG(OPENED_ROWS_NOT_COMPARED)) return opened;
   const std::string difference = FindDifference(*opened, expected);
   if (difference.empty()) return opened;
@@ -74,8 +92,7 @@ Result<std::shared_ptr<RocksDatabase>> Compared(Result<std::shared_ptr<RocksData
 // Reads the manifest, and no more of the tables than the slot needs.
 Status CheckDirectory(const std::string& path, const std::shared_ptr<RocksShared>& shared,
                       const RowsState& expected) {
-  const auto opened =
-      Compared(OpenDamagedRocksDatabase(path, shared), *shared->files(), path, expected);
+  const auto opened = Compared(OpenDamagedRocksDatabase(path, shared), *shared, path, expected);
   return opened ? Status() : opened.error();
 }
 
@@ -119,18 +136,17 @@ RowsState StateOf(const std::shared_ptr<RocksDatabase>& database) {
 
 Result<std::shared_ptr<RocksDatabase>> OpenStoredRows(const RowsDirectory& rows, RocksAccess access,
                                                       const RowsState& expected) {
-  Files& files = *rows.shared->files();
   if (access == RocksAccess::kReadOnly) {
-    return Compared(OpenRocksDatabaseReadOnly(rows.path, rows.shared, rows.use), files, rows.path,
-                    expected);
+    return Compared(OpenRocksDatabaseReadOnly(rows.path, rows.shared, rows.use), *rows.shared,
+                    rows.path, expected);
   }
   // The slot follows from the tables, and reading it would open one of them twice.
   const RowsState wanted = expected.tables ? RowsState{{}, expected.tables} : expected;
   const Status whole = CheckDirectory(rows.path, rows.shared, wanted);
   if (!whole) return whole.error();
   // A compaction may change the tables at once.
-  return Compared(OpenRocksDatabase(rows.path, false, rows.shared, rows.use, rows.filter), files,
-                  rows.path, {expected.applied, std::nullopt});
+  return Compared(OpenRocksDatabase(rows.path, false, rows.shared, rows.use, rows.filter),
+                  *rows.shared, rows.path, {expected.applied, std::nullopt});
 }
 
 Status CheckManifest(const RocksDatabase& database) {
