@@ -60,8 +60,9 @@ class SnapshotScenarioTest : public ScenarioTest {
     }
   }
   void WriteAgain(MachineId at, const std::string& key) {
+    const std::shared_ptr<Life> life = cluster_->node(at).life();
     cluster_->Start(at, {OperationKind::kPut, key, "v"}, [=, this](const OperationResult& put) {
-      if (put.code == Errc::kCancelled) return;
+      if (!life->alive) return;
       failed_puts_ += put.code == Errc::kOk ? 0 : 1;
       WriteAgain(at, key);
     });
