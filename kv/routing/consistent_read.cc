@@ -55,10 +55,13 @@ void ConsistentRead::Start(Operation part, OperationCallback done) {
 }
 
 // A count may take any time, because its timeout is that of each request.
+bool ConsistentRead::TimesEachRequest() const {
+  return read_.kind == OperationKind::kCount ||
+         (read_.range && read_.range->page_time == PageTime::kUnlimited);
+}
+
 Duration ConsistentRead::PartTimeout() const {
-  const bool each_request = read_.kind == OperationKind::kCount ||
-                            (read_.range && read_.range->page_time == PageTime::kUnlimited);
-  return each_request ? read_.timeout : TimeLeft();
+  return TimesEachRequest() ? read_.timeout : TimeLeft();
 }
 
 void ConsistentRead::Read() {
@@ -87,6 +90,7 @@ void ConsistentRead::OnRead(OperationResult&& result) {
   unconfirmed_ = std::move(result);
   KeyRange range = CoveredRange();
   range.consistency = Consistency::kPerShard;
+  if (TimesEachRequest()) range.page_time = PageTime::kUnlimited;
   range.confirm = std::make_shared<const std::vector<ConfirmedShard>>(ShardsToConfirm());
   Start(ToOperation(std::move(range), PartTimeout(), OperationKind::kCount),
         [this](OperationResult&& changes) { OnConfirmed(std::move(changes)); });
@@ -141,7 +145,8 @@ void ConsistentRead::ReadAgain() {
   SOMETIMES(read_not_confirmed);
   unconfirmed_ = {};
   const bool has_time = runner().executor().Now() - began_ < read_.timeout / 8;
-  attempts_ < kConfirmedReadAttempts&& has_time ? Read() : TakeSnapshot();
+  if (has_time && attempts_ < kConfirmedReadAttempts) return Read();
+  TakeSnapshot();
 }
 
 void ConsistentRead::TakeSnapshot() {

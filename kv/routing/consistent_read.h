@@ -24,6 +24,7 @@ class ConsistentRead final : public CompositeOperation {
   void Begin() override { Read(); }
   void OnEnd(OperationResult& /*result*/) override { ReleaseSnapshot(); }
   void Start(Operation part, OperationCallback done);
+  bool TimesEachRequest() const;
   Duration PartTimeout() const;
   void Read();
   void OnRead(OperationResult&& result);

@@ -95,10 +95,15 @@ void RangeScan::Continue() {
   if (keys_->finished()) Finish(std::move(served_));
 }
 
+// A confirmation is a count too, but it has only the time of the read that it confirms.
+bool RangeScan::TimesEachRequest() const {
+  return range_->page_time == PageTime::kUnlimited || (count_only_ && !range_->confirm);
+}
+
 KeyScan::Haste RangeScan::HasteNow() const {
   const Duration allowed = timeout_ / (range_->page_time == PageTime::kHalf ? 2 : 8);
   const Duration spent = runner().executor().Now() - began_;
-  if (TimesEachRequest() || spent < allowed) return KeyScan::Haste::kNone;
+  if (count_only_ || TimesEachRequest() || spent < allowed) return KeyScan::Haste::kNone;
   return spent < allowed + allowed / 2 ? KeyScan::Haste::kNoMoreRows : KeyScan::Haste::kEndNow;
 }
 

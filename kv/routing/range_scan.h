@@ -20,7 +20,7 @@ class RangeScan final : public CompositeOperation {
   void OnEnd(OperationResult& result) override;
   const ShardRanges& ranges() const;
   void Continue();
-  bool TimesEachRequest() const { return count_only_ || range_->page_time == PageTime::kUnlimited; }
+  bool TimesEachRequest() const;
   KeyScan::Haste HasteNow() const;
   std::optional<std::uint64_t> RouteOf(ShardId shard) const;
   ShardRequestPtr MakeRequest(const ScanShardsRequest& request) const;

@@ -101,6 +101,7 @@ constexpr FormerFailure kFormerFailures[] = {
     {94, "the simulator's slow clock went back at each millisecond"},
     {7'310'068, "a replica reopened without the promise that an overlapping opening had queued"},
     {1'320'408'613, "a freeze set a slow clock back"},
+    {35'648'198, "the confirmation of a scan gave each of its requests the scan's remaining time"},
 };
 
 TEST(SeedsTest, SeedsThatFailedOnceKeepEveryRule) {
