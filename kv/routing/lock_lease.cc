@@ -16,7 +16,8 @@ std::chrono::milliseconds LockLease::Validity(std::chrono::milliseconds ttl,
                                               std::chrono::milliseconds safety_margin) {
   // A time daemon may slow the holder's clock by a twelfth, and speed up the shard's by as much.
   // The holder then counts 11/13 of the time that passes for the key, which is above 84%.
-  return (ttl - safety_margin) * 84 / 100;
+  const std::chrono::milliseconds span = ttl - safety_margin;
+  return span / 100 * 84 + span % 100 * 84 / 100;  // in two parts, so that no ttl overflows
 }
 
 LockLease::LockLease(std::chrono::milliseconds validity, std::chrono::milliseconds interval,
