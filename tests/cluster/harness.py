@@ -273,9 +273,14 @@ class Cluster:
 
     def of(self, count, shards=8, *flags):
         """A cluster of `count` nodes with min(3, count) healthy copies of every shard."""
-        self.first(shards, *flags)
+        first = self.first(shards, *flags)
         for _ in range(count - 1):
             self.join(*flags)
+        self.wait_healthy()
+        # Its last move may not have begun yet.
+        wanted = min(count, first.get_json("/v1/admin/cluster")["placement_replicas"])
+        wait_until("the placement group has its replicas", lambda: len(
+            first.get_json("/v1/admin/shards/placement")["replicas"]) >= wanted, 40)
         self.wait_healthy()
         return self.nodes
 
