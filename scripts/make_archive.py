@@ -1,6 +1,5 @@
 """Packs a finished build and the shared libraries that it loads: make_archive.py BUILD DIR"""
 import json
-import os
 import platform
 import re
 import shutil

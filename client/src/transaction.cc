@@ -114,11 +114,11 @@ void Transaction::Read(std::vector<std::string> keys) {
       break;
     }
     if (!found[i]) found[i] = Value{};
-    Value& value = *found[i];
-    valid = valid && (at_once || PrecedesValidation(keys[i], value.version));
+    const Version version = found[i]->version;
+    valid = valid && (at_once || PrecedesValidation(keys[i], version));
     if (i < count) {
-      reads_.try_emplace(keys[i], std::move(value));
-    } else if (reads_.at(keys[i]).version != value.version) {
+      reads_.try_emplace(keys[i], *std::move(found[i]));
+    } else if (reads_.at(keys[i]).version != version) {
       NoteConflict();
     }
   }

@@ -23,8 +23,8 @@ struct ReadStamp {
 // What a read has seen of one shard, within the range of its request.
 struct StampedRead {
   ReadStamp stamp;
-  std::vector<std::string> keys;       // in order; empty: all of the range
-  bool only_presence = false;          // it was a count, so a new value is no change
+  std::vector<std::string> keys;  // in order; empty: all of the range
+  bool only_presence = false;     // it was a count, so a new value is no change
   bool operator==(const StampedRead&) const = default;
   DECREE_FIELDS(stamp, keys, only_presence)
 };

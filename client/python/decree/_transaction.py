@@ -213,7 +213,8 @@ class AsyncTransaction:
 
     async def _validate(self, also: op.Op) -> list[Result]:
         if self._versions is None and len(self._reads) >= _FEW_READS:
-            self._versions = await self._read(_requests.versions())
+            versions = await self._read(_requests.versions())
+            self._versions = versions
         checks = [_check_range(token) for token in self._range_tokens] + [
             op.check(key, item.version if item else 0) for key, item in self._reads.items()]
         try:
