@@ -128,13 +128,19 @@ def test_the_new_package_passes_the_released_tests(cluster):
     shutil.rmtree(root / "client/python")
     shutil.copytree(ROOT / "client/python", root / "client/python")
     shutil.copy(ROOT / "CMakeLists.txt", root)  # A test compares the package's version with it.
+    # These expect the torn reads and restarts that the changelog lists under "Changed".
+    changed = ("test_pages_start_small_and_grow_unless_the_caller_names_a_size",
+               "test_an_exception_counts_only_if_the_reads_still_hold")
     for module in root.glob("tests/python/test_*.py"):
         # Its manual names only an SSLContext.
         text = module.read_text().replace("tls=authority.cert,", "tls=authority.context(),")
-        private = [test.name for test in ast.parse(text).body
+        # The changelog's upgrade step, for a scan that must outlive a node.
+        text = text.replace('= db.scan("row/", page', '= db.scan("row/", per_shard=True, page')
+        omitted = [test.name for test in ast.parse(text).body
                    if isinstance(test, ast.FunctionDef) and test.name.startswith("test_")
-                   and re.search(r"\b(decree|db)\._[a-z]", ast.unparse(test))]
-        module.write_text(text + "".join(f"del {name}\n" for name in private))
+                   and (test.name in changed
+                        or re.search(r"\b(decree|db)\._[a-z]", ast.unparse(test)))]
+        module.write_text(text + "".join(f"del {name}\n" for name in omitted))
     _run_python_tests(cluster, root, "-j", "4")
 
 
