@@ -217,6 +217,7 @@ void Machine::Exit(const std::shared_ptr<Life>& life) {
 }
 
 void Machine::TurnOff() {
+  frozen_until_ = 0;
   running_->life->alive = false;
   world_.End(*running_->life);
   running_->transport->Close();
@@ -296,6 +297,7 @@ void Machine::StopCleanly(Nanos grace) {
 
 void Machine::Pause(Nanos duration) {
   if (!up()) return;
+  EndFreeze();
   world_.Trace("pause", options_.id, static_cast<std::uint64_t>(duration));
   world_.Pause(*running_->life, world_.now() + duration);
 }
@@ -314,9 +316,19 @@ void Machine::Freeze(Nanos duration) {
   clock.start -= (clock.At(world_.now() + duration) - clock.At(world_.now())).count();
   world_.Hurry(*running_->life, -duration);
   Pause(duration);
+  frozen_until_ = world_.now() + duration;
+}
+
+// Freeze has set the clock back by the whole duration. The part that has not passed is returned.
+void Machine::EndFreeze() {
+  const Nanos until = std::exchange(frozen_until_, 0);
+  if (!up() || until <= world_.now()) return;
+  options_.clock.start += (options_.clock.At(until) - options_.clock.At(world_.now())).count();
+  world_.Hurry(*running_->life, until - world_.now());
 }
 
 void Machine::SetDrift(std::int64_t ppm) {
+  EndFreeze();
   Clock& clock = options_.clock;
   const Instant before = clock.At(world_.now());
   clock.drift_ppm = ppm;

@@ -171,6 +171,7 @@ class Machine {
   std::unique_ptr<Running> MakeRunning();
   void LosePower(Random* dice);
   void TurnOff();
+  void EndFreeze();
 
   World& world_;
   Network& network_;
@@ -178,6 +179,7 @@ class Machine {
   MachineWatch watch_;
   std::uint32_t generation_ = 0;
   bool retired_ = false;
+  Nanos frozen_until_ = 0;
   bool keep_off_ = false;
   int expected_losses_ = 0;
   std::vector<Slot> slots_;

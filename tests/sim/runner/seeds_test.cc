@@ -101,6 +101,7 @@ constexpr FormerFailure kFormerFailures[] = {
     {94, "the simulator's slow clock went back at each millisecond"},
     {7'310'068, "a replica reopened without the promise that an overlapping opening had queued"},
     {1'320'408'613, "a freeze set a slow clock back"},
+    {3'335'380'835, "a freeze that ended early set the clock back"},
     {35'648'198, "the confirmation of a scan gave each of its requests the scan's remaining time"},
 };
 
