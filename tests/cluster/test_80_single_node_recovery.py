@@ -91,13 +91,22 @@ def test_each_key_that_a_get_still_finds_is_saved(cluster):
 
 def test_writes_that_only_the_log_has_are_saved_beside_a_damaged_block(cluster):
     store = Store(cluster, 1, overwritten=False)
-    store.node.start()
-    for key in list(store.values)[::4]:
+    replaced = list(store.values)[::4]
+    tables = set(store.rows(0).glob("*.sst"))
+
+    def killed_before_a_flush():
+        store.reset()
+        store.node.start()
+        time.sleep(0.3)  # after 0.1 s, a replica that has just opened would compact the deletes
+        for key in replaced:
+            expect(store.call("PUT", key + "a", b"new").status == 201, key)
+            expect(store.call("DELETE", key).status < 300, key)
+        store.node.kill()
+        return set(store.rows(0).glob("*.sst")) == tables
+    wait_until("only the log has the writes", killed_before_a_flush, 120)
+    for key in replaced:
+        del store.values[key], store.shard_of[key]
         store.values[key + "a"], store.shard_of[key + "a"] = "new", 0
-        expect(store.call("PUT", key + "a", b"new").status == 201, key)
-        expect(store.call("DELETE", key).status < 300, key)
-        del store.values[key]
-    store.node.kill()
     flip(newest(store.rows(0), "*.sst"), 0.3)
     lost = store.expect_values(store.salvage(store.rows(0)))
     expect(lost and not any(key.endswith("a") for key in lost), f"{sorted(lost)} are lost")

@@ -60,10 +60,12 @@ def _replace_disk(store, node, disk):
                 if each["state"] in _RETIRED]
     old = store.wait(f"the old disk of node {node.number} is listed as failed", failed)[0]
     # Otherwise the repair waits for five minutes, in case the disk is only not mounted.
-    if old["replicas"]:
-        operations.change_node(store, node.id, "drain-disk", {"disk": old["id"]})
+    # A disk that lists no replicas may still hold that of the placement group.
+    operations.change_node(store, node.id, "drain-disk", {"disk": old["id"]})
     operations.change_node(store, node.id, "remove-disk", {"disk": old["id"]})
-    store.wait(f"the old disk of node {node.number} is forgotten", lambda: not failed())
+    store.wait(f"the old disk of node {node.number} is forgotten", lambda: all(
+        each["state"] == "removed" for each in operations.facts_of(store, node.id)["disks"]
+        if each["id"] == old["id"]) and not failed())
 
 
 def replace_retired_disk(life, node, disk):
