@@ -37,7 +37,7 @@ endif()
 
 add_subdirectory(kv ${on_demand})
 if(DECREE_WITH_NODE)
-  foreach(part consensus kv/engine rebalance server client/objects client/bulk)
+  foreach(part consensus kv/engine rebalance server client/bulk client/backup)
     add_subdirectory(${part} ${on_demand})
   endforeach()
 endif()

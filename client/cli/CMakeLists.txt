@@ -16,7 +16,7 @@ add_custom_command(OUTPUT ${page}
   DEPENDS ${page_files} VERBATIM)
 
 decree_library(decree_cli EDGE SOURCES ${hot} ${page} COLD ${sources}
-  DEPS decree_bulk decree_client decree_node Boost::json CLI11::CLI11 ZLIB::ZLIB)
+  DEPS decree_backup decree_client decree_node Boost::json CLI11::CLI11 ZLIB::ZLIB)
 # Benchmark reports name the RocksDB build that they measured.
 target_compile_definitions(decree_cli PUBLIC DECREE_VERSION="${PROJECT_VERSION}"
   PRIVATE "DECREE_ROCKSDB_BUILD=\"${RocksDB_VERSION} $<TARGET_FILE:${DECREE_ROCKSDB}>\"")

@@ -302,39 +302,39 @@
       "a shard that is rebuilt from an older replica lacks its unflushed writes (X10)")           \
   BUG(SURVIVOR_KEEPS_RANGE, "test", "consensus/alone.cc",                                         \
       "a recovered replica that missed a Split keeps the whole range (X10)")                      \
-  BUG(BACKUP_READS_FOREIGN_ROWS, "test", "server/backup/backup_files.cc",                         \
+  BUG(BACKUP_READS_FOREIGN_ROWS, "test", "client/backup/directory/backup_files.cc",               \
       "a backup returns keys of the other half (X20)")                                            \
-  BUG(LOCATION_CLOCK_TRUSTED, "test", "client/bulk/location/repository.cc",                       \
+  BUG(LOCATION_CLOCK_TRUSTED, "test", "client/backup/location/repository.cc",                     \
       "a backup is written or pruned although the clocks differ")                                 \
-  BUG(BACKUP_BURIES_OTHER_CLUSTER, "test", "client/bulk/location/upload.cc",                      \
+  BUG(BACKUP_BURIES_OTHER_CLUSTER, "test", "client/backup/location/upload.cc",                    \
       "a cluster backs up onto another's backups without --take-over")                            \
-  BUG(BACKUP_BUILDS_ON_OLD_INDEX, "test", "client/bulk/location/upload.cc",                       \
+  BUG(BACKUP_BUILDS_ON_OLD_INDEX, "test", "client/backup/location/upload.cc",                     \
       "a backup builds on an index that is not the newest")                                       \
-  BUG(BACKUP_BUILDS_ON_LATE_INDEX, "test", "client/bulk/location/upload.cc",                      \
+  BUG(BACKUP_BUILDS_ON_LATE_INDEX, "test", "client/backup/location/upload.cc",                    \
       "a backup builds on an index that was stored after its deadline")                           \
-  BUG(BACKUP_REUSES_MISSING_PACK, "test", "client/bulk/location/upload.cc",                       \
+  BUG(BACKUP_REUSES_MISSING_PACK, "test", "client/backup/location/upload.cc",                     \
       "a backup builds on an index whose packs are missing")                                      \
-  BUG(BACKUP_COMMITS_LATE, "test", "client/bulk/location/upload.cc",                              \
+  BUG(BACKUP_COMMITS_LATE, "test", "client/backup/location/upload.cc",                            \
       "a backup commits after more than 12 hours")                                                \
-  BUG(BACKUP_TRUSTS_STORE, "test", "client/bulk/location/upload.cc",                              \
+  BUG(BACKUP_TRUSTS_STORE, "test", "client/backup/location/upload.cc",                            \
       "a backup commits although the store has lost one of its packs")                            \
-  BUG(BACKUPS_SORT_BY_CLOCK, "test", "client/bulk/location/upload.cc",                            \
+  BUG(BACKUPS_SORT_BY_CLOCK, "test", "client/backup/location/upload.cc",                          \
       "a backup from a clock that was ahead stays the newest")                                    \
-  BUG(PRUNE_TAKES_BASE, "test", "client/bulk/location/prune.cc",                                  \
+  BUG(PRUNE_TAKES_BASE, "test", "client/backup/location/prune.cc",                                \
       "an index goes before its successor has been stored for a day")                             \
-  BUG(PRUNE_TRUSTS_DAMAGED_SUCCESSOR, "test", "client/bulk/location/prune.cc",                    \
+  BUG(PRUNE_TRUSTS_DAMAGED_SUCCESSOR, "test", "client/backup/location/prune.cc",                  \
       "an index goes although no newer one is intact")                                            \
-  BUG(PRUNE_TRUSTS_LATE_SUCCESSOR, "test", "client/bulk/location/prune.cc",                       \
+  BUG(PRUNE_TRUSTS_LATE_SUCCESSOR, "test", "client/backup/location/prune.cc",                     \
       "an index goes for a successor that was stored after its deadline")                         \
-  BUG(PRUNE_TAKES_YOUNG_PACK, "test", "client/bulk/location/prune.cc",                            \
+  BUG(PRUNE_TAKES_YOUNG_PACK, "test", "client/backup/location/prune.cc",                          \
       "a pack of a running backup goes")                                                          \
-  BUG(PRUNE_SKIPS_UNREADABLE_INDEX, "test", "client/bulk/location/prune.cc",                      \
+  BUG(PRUNE_SKIPS_UNREADABLE_INDEX, "test", "client/backup/location/prune.cc",                    \
       "packs go although an index could not be read")                                             \
-  BUG(PRUNE_TRUSTS_SLOW_LISTING, "test", "client/bulk/location/prune.cc",                         \
+  BUG(PRUNE_TRUSTS_SLOW_LISTING, "test", "client/backup/location/prune.cc",                       \
       "packs go after a listing that took half a day")                                            \
-  BUG(PRUNE_TAKES_PACKS_FIRST, "test", "client/bulk/location/prune.cc",                           \
+  BUG(PRUNE_TAKES_PACKS_FIRST, "test", "client/backup/location/prune.cc",                         \
       "packs go before the indexes that name them")                                               \
-  BUG(PRUNE_FOLLOWS_CLOCK_JUMP, "test", "client/bulk/location/prune.cc",                          \
+  BUG(PRUNE_FOLLOWS_CLOCK_JUMP, "test", "client/backup/location/prune.cc",                        \
       "a clock that jumps ahead expires all backups at once")                                     \
   BUG(FINALIZE_TURNS_SPLIT_ON, "test", "rebalance/placement/placement_format.cc",                 \
       "raising the format level turns splitting on (X21)")                                        \
@@ -371,7 +371,7 @@
       "an idle shard keeps the counts of before its split (U5)")                                  \
   BUG(FINALIZE_DOES_NOT_WAIT, "test", "server/node/upgrade/format_upgrader.cc",                   \
       "an upgrade is finalized as soon as the last node has the release")                         \
-  BUG(FINALIZE_SKIPS_SILENT_NODES, "placement", "server/node/upgrade/format_upgrader.cc",       \
+  BUG(FINALIZE_SKIPS_SILENT_NODES, "placement", "server/node/upgrade/format_upgrader.cc",         \
       "the format level rises although a node did not respond (F3)")                              \
   BUG(WIPED_FOUNDER_VOTES, "placement", "rebalance/placement/founding.cc",                        \
       "an emptied disk recreates the voters that the founding gave it (P9)")                      \
@@ -459,7 +459,7 @@
       "watches stay attached to a feed that has skipped events")                                  \
   BUG(HISTORY_SURVIVES_A_RESTORE, "test", "kv/state/kv_apply.cc",                                 \
       "a watch from before a restore or unsafe recovery continues without a reset")               \
-  BUG(RENEWED_FENCE_HAS_HELD, "test", "client/bulk/backup_fence.cc",                          \
+  BUG(RENEWED_FENCE_HAS_HELD, "test", "client/backup/copy/backup_fence.cc",                       \
       "a backup overlooks a fence that expired and was set again")                                \
   BUG(HOLDER_COUNTS_FROM_ANSWER, "test", "client/src/lock_holder.cc",                             \
       "a lock's holder counts a renewal from its response")                                       \

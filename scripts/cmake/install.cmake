@@ -10,7 +10,7 @@ include(CMakePackageConfigHelpers)
 set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/decree)
 set(client_targets decree_flags decree_base decree_api decree_trust decree_client)
 set(node_targets decree_consensus decree_store decree_rocks decree_rebalance decree_node_core
-  decree_net decree_backup decree_objects decree_bulk decree_node)
+  decree_net decree_objects decree_bulk decree_backup decree_node)
 set_target_properties(decree_client PROPERTIES EXPORT_NAME client)
 set_target_properties(decree_client_shared PROPERTIES EXPORT_NAME client_shared)
 set(parts client)
@@ -20,6 +20,9 @@ if(DECREE_WITH_NODE)
   install(DIRECTORY ${PROJECT_SOURCE_DIR}/server/include/decree
     DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT decree_node FILES_MATCHING PATTERN "*.h"
     PATTERN c.h EXCLUDE)
+  # Reading a backup needs RocksDB, which only the node's package brings.
+  install(FILES ${PROJECT_SOURCE_DIR}/client/include/decree/backup.h
+    DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/decree COMPONENT decree_node)
 endif()
 target_include_directories(decree_flags INTERFACE $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
 
@@ -36,7 +39,8 @@ install(EXPORT decree_client_shared_targets NAMESPACE decree:: FILE decree-clien
   DESTINATION ${package_dir} COMPONENT decree_library_dev)
 install(DIRECTORY
   ${PROJECT_SOURCE_DIR}/kv/include/decree ${PROJECT_SOURCE_DIR}/client/include/decree
-  DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT decree_client FILES_MATCHING PATTERN "*.h")
+  DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT decree_client FILES_MATCHING PATTERN "*.h"
+  PATTERN backup.h EXCLUDE)
 
 configure_package_config_file(${CMAKE_CURRENT_LIST_DIR}/decreeConfig.cmake.in
   ${PROJECT_BINARY_DIR}/decreeConfig.cmake INSTALL_DESTINATION ${package_dir})

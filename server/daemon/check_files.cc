@@ -6,7 +6,7 @@
 #include <filesystem>
 #include <system_error>
 
-#include "client/objects/location.h"
+#include "client/backup/objects/location.h"
 #include "server/net/auth/guard.h"
 
 namespace decree {

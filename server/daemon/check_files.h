@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "server/embedded/server.h"
+#include "server/net/server.h"
 
 namespace decree {
 

@@ -9,7 +9,7 @@
 
 #include "decree/result.h"
 #include "kv/base/log_sink.h"
-#include "server/embedded/server.h"
+#include "server/net/server.h"
 
 namespace decree {
 

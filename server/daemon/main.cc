@@ -20,9 +20,9 @@
 #include "server/daemon/recover.h"
 #include "server/daemon/service_notify.h"
 #include "server/embedded/backup_scheduler.h"
-#include "server/embedded/server.h"
 #include "server/net/address.h"
 #include "server/net/memory_limit.h"
+#include "server/net/server.h"
 
 namespace decree {
 namespace {

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "server/embedded/server.h"
+#include "server/net/server.h"
 #include "server/node/control/recovery/last_resort_locks.h"
 
 namespace decree {

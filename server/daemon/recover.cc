@@ -11,7 +11,7 @@
 #include "kv/base/shell_word.h"
 #include "server/daemon/last_resort.h"
 #include "server/daemon/settings.h"
-#include "server/embedded/offline_salvage.h"
+#include "server/net/offline_salvage.h"
 #include "server/node/admin/admin_target.h"
 
 namespace decree {

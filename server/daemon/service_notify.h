@@ -10,7 +10,7 @@
 
 #include "kv/base/time.h"
 #include "server/daemon/config.h"
-#include "server/embedded/server.h"
+#include "server/net/server.h"
 
 namespace decree {
 

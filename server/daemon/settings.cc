@@ -6,7 +6,7 @@
 #include <cstdio>
 #include <utility>
 
-#include "client/objects/location.h"
+#include "client/backup/objects/location.h"
 #include "kv/base/check.h"
 
 namespace decree {

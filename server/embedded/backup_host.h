@@ -8,10 +8,10 @@
 #include <mutex>
 #include <string>
 
-#include "client/bulk/location/location_backup.h"
+#include "client/backup/location/location_backup.h"
 #include "decree/client.h"
 #include "server/embedded/local_backend.h"
-#include "server/embedded/server.h"
+#include "server/net/server.h"
 
 namespace decree {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/bulk/location/prune.h"
+#include "client/backup/location/prune.h"
 #include "kv/base/interrupt.h"
 
 namespace decree {

@@ -6,7 +6,7 @@
 #include <optional>
 #include <vector>
 
-#include "client/bulk/location/repository.h"
+#include "client/backup/location/repository.h"
 #include "decree/node_options.h"
 #include "server/embedded/backup_host.h"
 

@@ -7,7 +7,7 @@
 #include <mutex>
 #include <utility>
 
-#include "client/bulk/location/scratch_directory.h"
+#include "client/backup/location/scratch_directory.h"
 #include "kv/base/host_process.h"
 #include "kv/base/interrupt.h"
 #include "kv/base/process_exit.h"

@@ -8,7 +8,7 @@
 
 #include "decree/result.h"
 #include "server/embedded/local_backend.h"
-#include "server/embedded/server.h"
+#include "server/net/server.h"
 
 namespace decree {
 

@@ -6,7 +6,7 @@
 
 #include "client/src/node_caller.h"
 #include "server/embedded/local_backend.h"
-#include "server/embedded/server.h"
+#include "server/net/server.h"
 
 namespace decree {
 

@@ -8,12 +8,12 @@
 #include <thread>
 #include <utility>
 
-#include "client/bulk/backup.h"
-#include "client/bulk/location/fetch.h"
-#include "client/bulk/location/location_backup.h"
-#include "client/bulk/prefix_restore.h"
-#include "client/bulk/restore.h"
-#include "client/bulk/shard_gaps.h"
+#include "client/backup/copy/backup.h"
+#include "client/backup/copy/shard_gaps.h"
+#include "client/backup/location/fetch.h"
+#include "client/backup/location/location_backup.h"
+#include "client/backup/restore/prefix_restore.h"
+#include "client/backup/restore/restore.h"
 #include "kv/base/process_exit.h"
 #include "server/embedded/node_access.h"
 

@@ -9,9 +9,9 @@
 #include "server/embedded/node_access.h"
 #include "server/embedded/node_admin.h"
 #include "server/embedded/node_backup.h"
-#include "server/embedded/offline_salvage.h"
 #include "server/embedded/open_stores.h"
-#include "server/embedded/server.h"
+#include "server/net/offline_salvage.h"
+#include "server/net/server.h"
 
 namespace decree {
 namespace {

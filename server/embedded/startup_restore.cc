@@ -5,8 +5,8 @@
 #include <chrono>
 #include <utility>
 
+#include "client/backup/restore/restore.h"
 #include "client/bulk/backup_threads.h"
-#include "client/bulk/restore.h"
 #include "kv/base/interrupt.h"
 #include "kv/base/time_text.h"
 #include "server/embedded/node_access.h"

@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "client/bulk/location/fetch.h"
+#include "client/backup/location/fetch.h"
 #include "server/embedded/backup_host.h"
 
 namespace decree {

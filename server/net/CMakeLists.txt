@@ -1,7 +1,5 @@
 # The edges of a node: threads, sockets, HTTP. Asio and Beast are compiled here once.
 file(GLOB_RECURSE net_sources CONFIGURE_DEPENDS *.cc)
-list(APPEND net_sources ../embedded/server.cc ../embedded/data_directories.cc
-  ../embedded/offline_salvage.cc)
 # The command line uses it too. It is not in decree_api, so that clients need no Boost.JSON.
 set(batch_json ${PROJECT_SOURCE_DIR}/kv/json/batch_json.cc)
 list(APPEND net_sources ${batch_json})

@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "client/objects/location.h"
+#include "client/backup/objects/location.h"
 
 namespace decree::net {
 namespace {

@@ -1,4 +1,4 @@
-#include "client/bulk/location/backup_index.h"
+#include "client/backup/location/backup_index.h"
 
 #include "kv/base/codec.h"
 #include "tests/backup/location_fixture.h"

@@ -1,4 +1,4 @@
-#include "server/backup/backup_manifest.h"
+#include "client/backup/directory/backup_manifest.h"
 
 #include <gtest/gtest.h>
 

@@ -9,11 +9,11 @@
 #include <map>
 #include <set>
 
+#include "client/backup/directory/backup_files.h"
+#include "client/backup/directory/backup_manifest.h"
 #include "kv/engine/rocksdb/disk/file_disk.h"
 #include "kv/state/kv_rows.h"
 #include "kv/state/state_machine.h"
-#include "server/backup/backup_files.h"
-#include "server/backup/backup_manifest.h"
 #include "tests/store/system_call_faults.h"
 #include "tests/store/temp_dir.h"
 

@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "client/bulk/location/prune.h"
-#include "client/bulk/location/upload.h"
+#include "client/backup/location/prune.h"
+#include "client/backup/location/upload.h"
 #include "kv/base/check.h"
 #include "kv/base/frame.h"
 #include "kv/base/hex.h"

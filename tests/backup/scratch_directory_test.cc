@@ -1,4 +1,4 @@
-#include "client/bulk/location/scratch_directory.h"
+#include "client/backup/location/scratch_directory.h"
 
 #include <gtest/gtest.h>
 

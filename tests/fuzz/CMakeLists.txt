@@ -15,7 +15,7 @@ set(records_deps decree_cli)
 set(batch_deps decree_cli)
 set(objects_deps decree_objects)
 set(text_deps decree_base)
-set(location_deps decree_bulk)
+set(location_deps decree_backup)
 set(config_deps decree_daemon decree_client)
 set(asio_as_compiled BOOST_ASIO_SEPARATE_COMPILATION BOOST_BEAST_SEPARATE_COMPILATION)
 

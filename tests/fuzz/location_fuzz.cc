@@ -1,5 +1,5 @@
 // What a bucket may hold: the names of objects, and indexes.
-#include "client/bulk/location/backup_index.h"
+#include "client/backup/location/backup_index.h"
 #include "kv/base/frame.h"
 #include "kv/base/hex.h"
 #include "tests/fuzz/fuzz_target.h"

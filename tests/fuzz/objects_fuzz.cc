@@ -2,10 +2,10 @@
 // errors and headers of an S3 server. Every parser gets every input.
 #include <algorithm>
 
-#include "client/objects/location.h"
-#include "client/objects/s3/credentials.h"
-#include "client/objects/s3/refusal.h"
-#include "client/objects/s3/responses.h"
+#include "client/backup/objects/location.h"
+#include "client/backup/objects/s3/credentials.h"
+#include "client/backup/objects/s3/refusal.h"
+#include "client/backup/objects/s3/responses.h"
 #include "kv/base/utf8.h"
 #include "tests/fuzz/fuzz_target.h"
 

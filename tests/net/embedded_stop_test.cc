@@ -9,7 +9,7 @@
 #include <string>
 #include <thread>
 
-#include "server/embedded/server.h"
+#include "server/net/server.h"
 #include "tests/store/temp_dir.h"
 
 namespace decree {

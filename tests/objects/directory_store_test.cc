@@ -4,7 +4,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "client/objects/location.h"
+#include "client/backup/objects/location.h"
 #include "kv/base/interrupt.h"
 #include "tests/objects/support.h"
 #include "tests/store/temp_dir.h"

@@ -1,10 +1,10 @@
-#include "client/objects/location.h"
+#include "client/backup/objects/location.h"
 
 #include <filesystem>
 #include <fstream>
 
-#include "client/objects/s3/credentials.h"
-#include "client/objects/s3/settings.h"
+#include "client/backup/objects/s3/credentials.h"
+#include "client/backup/objects/s3/settings.h"
 #include "tests/objects/support.h"
 #include "tests/store/temp_dir.h"
 

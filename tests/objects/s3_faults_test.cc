@@ -2,7 +2,7 @@
 #include <fstream>
 #include <future>
 
-#include "client/objects/s3/s3_store.h"
+#include "client/backup/objects/s3/s3_store.h"
 #include "kv/base/interrupt.h"
 #include "tests/net/certificates.h"
 #include "tests/objects/mock_server.h"

@@ -1,5 +1,5 @@
-#include "client/objects/s3/responses.h"
-#include "client/objects/s3/signature.h"
+#include "client/backup/objects/s3/responses.h"
+#include "client/backup/objects/s3/signature.h"
 #include "kv/auth/crypto.h"
 #include "kv/base/time_text.h"
 #include "tests/objects/support.h"

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "client/objects/object_store.h"
+#include "client/backup/objects/object_store.h"
 
 namespace decree {
 

@@ -16,11 +16,13 @@ LAYERS = [
     ("rebalance_main", ["rebalance/*_main.cc", "rebalance/tools/plan_script.*"]),
     ("rebalance", ["rebalance/*"]),
     ("node", ["server/node/*"]),
-    ("net", ["server/net/*", "server/embedded/server.*", "server/embedded/data_directories.*"]),
+    ("net", ["server/net/*"]),
     ("node_public", ["server/include/decree/*"]),
     ("client_public", ["client/include/decree/*"]),
     ("cli", ["client/cli/*", "bench/cluster/*", "bench/demo/*"]),
-    ("objects", ["client/objects/*"]),
+    ("objects", ["client/backup/objects/*"]),
+    ("backup_directory", ["client/backup/directory/*"]),
+    ("backup", ["client/backup/*"]),
     ("bulk", ["client/bulk/*"]),
     ("examples", ["client/examples/*"]),
     ("client", ["client/*"]),
@@ -54,10 +56,13 @@ EDGES = {
     "client": {"public", "base", "api", "trust", "dial", "client_public"},
     "node_public": {"public", "client_public"},
     "objects": {"public", "base", "trust", "dial", "store"},
-    "bulk": {"public", "base", "api", "trust", "objects", "client", "client_public", "node_public"},
-    "main": _NODE | {"rocks", "net", "objects", "bulk", "client", "client_public", "node_public"},
+    "bulk": {"public", "base", "api", "client", "client_public"},
+    "backup_directory": {"public", "base", "upgrade", "api", "store", "rocks", "client_public"},
+    "backup": {"public", "base", "api", "trust", "objects", "bulk", "client", "client_public"},
+    "main": _NODE | {"rocks", "net", "objects", "bulk", "backup", "client", "client_public",
+                     "node_public"},
     "cli": {"public", "base", "api", "json", "trust", "client", "client_public", "node_public",
-            "objects", "bulk"},
+            "objects", "bulk", "backup"},
     "examples": {"public", "client_public", "node_public"},
     "bench": {"*"},
     "rocks_test": {"*"},
@@ -70,6 +75,9 @@ NODE_FOLDERS = [f"server/node/{name}".rstrip("/") for name in (
     "txn", "read", "watch", "read_snapshot", "backup", "repair", "worker", "placement",
     "control/state", "upgrade", "admin", "control/startup", "control/recovery", "control/placement",
     "control/reporting", "control", "")]
+# The same for client/backup.
+BACKUP_FOLDERS = [f"client/backup/{name}" for name in (
+    "objects", "directory", "copy", "location", "restore", "schedule")]
 # Of modules in server/node that include each other. A module is a source with its header.
 MAX_NODE_CYCLE = 3
 # (folder, pattern, reason): what the code of a folder must not name.
@@ -80,7 +88,7 @@ NODE_FORBIDDEN_NAMES = [
 
 # The layers that may read clocks, start threads, take locks and draw real randomness.
 EDGE_LAYERS = {"net", "client", "client_public", "cli", "examples", "rocks", "main", "bench",
-               "rocks_test", "tests", "dial", "objects", "bulk"}
+               "rocks_test", "tests", "dial", "objects", "bulk", "backup", "backup_directory"}
 # The log writers, their files, the threads of the engine, and the rows that
 # threads of an embedding program read belong to the edge.
 EDGE_FILES = ["kv/base/host_process*", "kv/base/newest_value*", "kv/base/process_exit*",
@@ -100,7 +108,8 @@ SYSTEM_INCLUDES = [
     (r"openssl/.*", {"trust", "tests"}),
     (r"boost/url.*", {"base"}),
     (r"boost/json.*",
-     {"json", "node", "net", "client", "bulk", "cli", "main", "rebalance_main", "tests", "bench"}),
+     {"json", "node", "net", "client", "bulk", "backup", "backup_directory", "cli", "main",
+      "rebalance_main", "tests", "bench"}),
     (r"(spdlog|fmt|CLI|toml\+\+)/.*", {"main", "cli", "rebalance_main", "tests", "bench"}),
     (r"(fstream|filesystem|unistd\.h|fcntl\.h|sys/.*|csignal|signal\.h)",
      EDGE_LAYERS | {"rebalance_main"}),
@@ -149,8 +158,9 @@ EXCEPTIONS = [
     ("tests/client/pause_free_clock.cc", "honest-tests", "it is a clock, and no test waits in it"),
     ("tests/cluster/slow_reads.cc", "honest-tests", "it is a slow disk, and no test waits in it"),
     ("tests/cluster/mock_host.cc", "honest-tests", "it is a slow name server, not a test"),
-    ("server/embedded/data_directories.cc", "include-edges",
+    ("server/net/data_directories.cc", "include-edges",
      "net::Server is the assembly of a node, for decreed and decree::Node: this opens its disks"),
+    ("server/net/offline_salvage.cc", "include-edges", "it opens the disks of a stopped node"),
     ("server/embedded/open_stores.cc", "program-calls",
      "it only completes an exit that the program has begun, and that would hang in RocksDB"),
     ("kv/base/mark.cc", "edge-calls",

@@ -39,16 +39,20 @@ def include_edges(tree):
 
 
 def one_way_includes(tree):
-    """The folders of server/node include each other in one direction."""
-    rank = {folder: number for number, folder in enumerate(config.NODE_FOLDERS)}
-    for path in tree.paths(*CXX, under="server/node/"):
-        folder = os.path.dirname(path)
-        if folder not in rank:
-            yield path, 1, "its folder has no place in NODE_FOLDERS of tests/tidy/config.py"
-            continue
-        for include in cxx.includes(tree.files[path]):
-            if rank.get(os.path.dirname(include.path), -1) > rank[folder]:
-                yield path, include.line, f"{folder} must not include {include.path}"
+    """The folders of server/node, and those of client/backup, include each other one way."""
+    def folder_of(path):
+        return os.path.dirname(path).removesuffix("/s3")
+
+    for root, name in (("server/node/", "NODE_FOLDERS"), ("client/backup/", "BACKUP_FOLDERS")):
+        rank = {folder: number for number, folder in enumerate(getattr(config, name))}
+        for path in tree.paths(*CXX, under=root):
+            folder = folder_of(path)
+            if folder not in rank:
+                yield path, 1, f"its folder has no place in {name} of tests/tidy/config.py"
+                continue
+            for include in cxx.includes(tree.files[path]):
+                if rank.get(folder_of(include.path), -1) > rank[folder]:
+                    yield path, include.line, f"{folder} must not include {include.path}"
 
 
 def _reachable(edges, start):

@@ -62,6 +62,8 @@ CASES = [
      "with its type"),
     (rules.forbidden_names, {"server/node/read/a.h": "store::KvMachine& kv;\n"}, None),
     (rules.one_way_includes, {"server/node/new/a.cc": ""}, "has no place in NODE_FOLDERS"),
+    (rules.one_way_includes, {"client/backup/copy/a.cc": '#include "client/backup/restore/b.h"\n'},
+     "must not include"),
     (rules.one_way_includes, {"server/node/node_core.cc": _USES_CONTROL,
                               _CONTROL: '#include "server/node/worker/worker.h"\n'}, None),
     (rules.include_edges, {"consensus/a.cc": '#include "server/node/b.h"\n', "server/node/b.h": ""},

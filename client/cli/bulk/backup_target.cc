@@ -5,7 +5,7 @@
 #include <ostream>
 #include <utility>
 
-#include "client/bulk/location/scratch_directory.h"
+#include "client/backup/location/scratch_directory.h"
 #include "client/cli/input/record_fields.h"
 #include "kv/base/shell_word.h"
 #include "kv/base/url.h"

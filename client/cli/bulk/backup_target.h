@@ -6,9 +6,9 @@
 #include <optional>
 #include <string>
 
-#include "client/bulk/location/repository.h"
+#include "client/backup/location/repository.h"
+#include "client/backup/objects/location.h"
 #include "client/cli/context.h"
-#include "client/objects/location.h"
 
 namespace decree::cli {
 

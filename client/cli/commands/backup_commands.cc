@@ -4,10 +4,10 @@
 #include <iostream>
 #include <utility>
 
-#include "client/bulk/backup.h"
-#include "client/bulk/location/fetch.h"
-#include "client/bulk/location/location_backup.h"
-#include "client/bulk/shard_gaps.h"
+#include "client/backup/copy/backup.h"
+#include "client/backup/copy/shard_gaps.h"
+#include "client/backup/location/fetch.h"
+#include "client/backup/location/location_backup.h"
 #include "client/cli/bulk/backup_target.h"
 #include "client/cli/bulk/resumable_job.h"
 #include "client/cli/context.h"

@@ -8,9 +8,9 @@
 #include <fstream>
 #include <memory>
 
+#include "client/backup/copy/shard_gaps.h"
 #include "client/bulk/for_each.h"
 #include "client/bulk/ordered_jobs.h"
-#include "client/bulk/shard_gaps.h"
 #include "client/cli/bulk/export_snapshot.h"
 #include "client/cli/bulk/file_access.h"
 #include "client/cli/bulk/partial_export.h"

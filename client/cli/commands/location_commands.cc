@@ -4,9 +4,9 @@
 #include <memory>
 #include <vector>
 
+#include "client/backup/location/fetch.h"
+#include "client/backup/location/prune.h"
 #include "client/bulk/backup_threads.h"
-#include "client/bulk/location/fetch.h"
-#include "client/bulk/location/prune.h"
 #include "client/cli/bulk/backup_target.h"
 #include "client/cli/context.h"
 #include "client/cli/interrupt.h"

@@ -1,10 +1,10 @@
 // restore: a backup into a new cluster of any size, or one of its prefixes into any cluster.
 #include <iostream>
 
-#include "client/bulk/location/fetch.h"
-#include "client/bulk/prefix_restore.h"
-#include "client/bulk/restore.h"
-#include "client/bulk/shard_gaps.h"
+#include "client/backup/copy/shard_gaps.h"
+#include "client/backup/location/fetch.h"
+#include "client/backup/restore/prefix_restore.h"
+#include "client/backup/restore/restore.h"
 #include "client/cli/bulk/backup_target.h"
 #include "client/cli/bulk/resumable_job.h"
 #include "client/cli/context.h"

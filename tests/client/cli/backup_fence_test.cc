@@ -1,10 +1,10 @@
-#include "client/bulk/backup_fence.h"
+#include "client/backup/copy/backup_fence.h"
 
 #include <gtest/gtest.h>
 
 #include <atomic>
 
-#include "client/bulk/backup_cut.h"
+#include "client/backup/copy/backup_cut.h"
 #include "client/src/transport/node_calls.h"
 #include "tests/client/fake_server.h"
 

@@ -3,7 +3,7 @@
 
 #include <atomic>
 
-#include "client/bulk/backup.h"
+#include "client/backup/copy/backup.h"
 #include "client/cli/temp_dir.h"
 #include "client/src/transport/node_calls.h"
 #include "tests/client/fake_server.h"
