@@ -68,11 +68,21 @@ struct ShardGaps {                  // what could not be saved, because shards h
   bool empty() const { return stale.empty() && missing.empty(); }  // nothing is lacking
 };
 
+// What a backup holds beside the records.
+struct StoreMetadata {
+  std::uint64_t id = 0;          // of the store, which keeps it through every restore
+  std::uint64_t generation = 0;  // each restore starts a later one
+  std::string settings;          // encoded, with the hashes of the tokens; empty: none were saved
+
+  bool operator==(const StoreMetadata&) const = default;  // the same in all three
+};
+
 struct BackupManifest {             // what a backup is of
   std::uint64_t cluster = 0;        // the cluster's number
   std::uint64_t begun_ms = 0;       // since 1970: what was acknowledged before is in the backup
   std::vector<BackupShard> shards;  // index = shard number
   ShardGaps gaps = {};              // unless empty, the backup is partial
+  StoreMetadata store = {};         // its `id` is `cluster` in a backup of 0.7.0 or earlier
 
   ShardGaps GapsById() const;  // the gaps, as the cluster numbers its shards
 };
@@ -125,6 +135,7 @@ struct BackupOptions {    // where a backup goes, and of what it is
   // Of each shard, by id, once any has split. Together they must have every hash exactly once.
   std::vector<BackupRange> ranges = {};
   std::uint64_t begun_ms = 0;  // for the manifest, when an earlier backup is copied; 0: now
+  StoreMetadata store = {};    // for the manifest; an `id` of 0 stands for `cluster`
 };
 
 // Makes a backup. Nobody takes it for one before Finish; what an interrupted one has got is used
