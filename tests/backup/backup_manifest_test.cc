@@ -60,6 +60,28 @@ TEST(BackupManifestTest, ReadsWhatItWrote) {
   EXPECT_EQ(read->shards[0].files[1].checksum, "ffffffffffffffff");
 }
 
+TEST(BackupManifestTest, KeepsTheMetadataOfItsStore) {
+  BackupManifest manifest = Example();
+  manifest.shards[1].range = {5, 3};
+  for (const StoreMetadata& store :
+       {StoreMetadata{7}, StoreMetadata{manifest.cluster, UINT64_MAX},
+        StoreMetadata{manifest.cluster, 0, std::string("\0 -\n\xff", 5)},
+        StoreMetadata{7, 2, "-"}}) {
+    manifest.store = store;
+    EXPECT_TRUE(ToText(manifest).starts_with("decree backup\nformat 5\n"));
+    const BackupManifest read = FromText(ToText(manifest)).value();
+    EXPECT_EQ(read.store, store);
+    EXPECT_EQ(read.shards[1].range, (BackupRange{5, 3}));
+  }
+  EXPECT_FALSE(FromText(Checked(Replaced(Body(manifest), "settings LQ==", "settings L?=="))));
+}
+
+TEST(BackupManifestTest, AnEarlierFormatIsGeneration0OfAStoreNamedAfterItsCluster) {
+  const BackupManifest read = FromText(ToText(Example())).value();
+  EXPECT_EQ(read.store, StoreMetadata{Example().cluster});
+  EXPECT_TRUE(ToText(read).starts_with("decree backup\nformat 1\n"));
+}
+
 TEST(BackupManifestTest, EveryFlippedBitAndEveryCutIsFound) {
   const std::string text = ToText(Example());
   for (std::size_t i = 0; i < text.size(); ++i) {
@@ -82,10 +104,10 @@ TEST(BackupManifestTest, ConvertedLineEndingsAreNamed) {
 }
 
 TEST(BackupManifestTest, ALaterFormatIsNoDamage) {
-  const auto later = FromText(Checked(Replaced(Body(Example()), "format 1", "format 5")));
+  const auto later = FromText(Checked(Replaced(Body(Example()), "format 1", "format 6")));
   ASSERT_FALSE(later);
   EXPECT_EQ(later.error(), Errc::kImpossible);
-  EXPECT_NE(later.error().detail().find("format 5"), std::string::npos);
+  EXPECT_NE(later.error().detail().find("format 6"), std::string::npos);
 }
 
 TEST(BackupManifestTest, APartialBackupHasAFormatThatNoReleaseReads) {

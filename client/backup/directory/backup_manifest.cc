@@ -5,6 +5,7 @@
 #include <locale>
 #include <sstream>
 
+#include "kv/base/base64.h"
 #include "kv/base/frame.h"
 #include "kv/base/unknown_format.h"
 #include "kv/engine/row_cut.h"
@@ -20,6 +21,8 @@ constexpr std::uint64_t kFirstFormat = 1;
 constexpr std::uint64_t kFormatWithUndo = 2;
 constexpr std::uint64_t kPartialFormat = 3;  // no release may take it for a whole backup
 constexpr std::uint64_t kSplitFormat = 4;    // the files also have rows of other shards
+constexpr std::uint64_t kStoreFormat = 5;    // a restore must not drop the store's settings
+constexpr std::string_view kNoBytes = "-";
 constexpr std::size_t kDigits = 16;
 
 Error Damaged(const std::string& what) { return Error(Errc::kCorruption, "the manifest " + what); }
@@ -53,6 +56,14 @@ class Words {
   Words& Hex(std::uint64_t* number) {
     std::string word;
     ok_ = ok_ && Next(&word) && ParseHex(word, number);
+    return *this;
+  }
+  Words& Bytes(std::string* bytes) {
+    std::string word;
+    ok_ = ok_ && Next(&word);
+    const std::optional<std::string> decoded = word == kNoBytes ? "" : FromBase64(word);
+    ok_ = ok_ && decoded;
+    *bytes = decoded.value_or("");
     return *this;
   }
   Words& Totals(std::string_view name, RecordTotals* totals) {
@@ -101,6 +112,20 @@ Result<std::string_view> Checked(std::string_view text) {
   return body;
 }
 
+// The earliest that can hold the manifest, so that as many releases as possible read it.
+std::uint64_t FormatOf(const BackupManifest& manifest) {
+  const auto& [id, generation, settings] = manifest.store;
+  if ((id != 0 && id != manifest.cluster) || generation != 0 || !settings.empty())
+    return kStoreFormat;
+  const auto has_split = [](const BackupShard& shard) { return shard.range.depth != 0; };
+  if (std::ranges::any_of(manifest.shards, has_split)) return kSplitFormat;
+  if (!manifest.gaps.empty()) return kPartialFormat;
+  const auto has_undo = [](const BackupShard& shard) {
+    return std::ranges::count(shard.files, store::kUndoFile, &BackupFile::name) != 0;
+  };
+  return std::ranges::any_of(manifest.shards, has_undo) ? kFormatWithUndo : kFirstFormat;
+}
+
 }  // namespace
 
 std::string ShardDirectory(const std::string& backup, std::uint32_t shard) {
@@ -116,22 +141,21 @@ std::string ToHex(std::uint64_t number) {
 std::string ToText(const BackupManifest& manifest) {
   std::ostringstream out;
   out.imbue(std::locale::classic());
-  const bool has_undo = std::ranges::any_of(manifest.shards, [](const BackupShard& shard) {
-    return std::ranges::count(shard.files, store::kUndoFile, &BackupFile::name) != 0;
-  });
-  const bool partial = !manifest.gaps.empty();
-  const bool split = std::ranges::any_of(
-      manifest.shards, [](const BackupShard& shard) { return shard.range.depth != 0; });
-  const std::uint64_t whole_format = has_undo ? kFormatWithUndo : kFirstFormat;
-  out << kHead << (split ? kSplitFormat : partial ? kPartialFormat : whole_format);
-  out << "\ncluster " << ToHex(manifest.cluster) << "\nbegun "
-      << manifest.begun_ms << "\nshards " << manifest.shards.size() << '\n';
+  const std::uint64_t format = FormatOf(manifest);
+  out << kHead << format << "\ncluster " << ToHex(manifest.cluster) << "\nbegun "
+      << manifest.begun_ms;
+  if (format >= kStoreFormat) {
+    const auto& [id, generation, settings] = manifest.store;
+    out << "\nstore " << ToHex(id != 0 ? id : manifest.cluster) << " generation " << generation;
+    out << "\nsettings " << (settings.empty() ? std::string(kNoBytes) : ToBase64(settings));
+  }
+  out << "\nshards " << manifest.shards.size() << '\n';
   const auto list = [&out](const char* name, const std::set<std::uint32_t>& shards) {
     out << name << ' ' << shards.size();
     for (const std::uint32_t shard : shards) out << ' ' << shard;
     out << '\n';
   };
-  if (partial || split) {
+  if (format >= kPartialFormat) {
     list("stale", manifest.gaps.stale);
     list("missing", manifest.gaps.missing);
   }
@@ -140,7 +164,7 @@ std::string ToText(const BackupManifest& manifest) {
   };
   for (const BackupShard& shard : manifest.shards) {
     out << "shard " << shard.shard;
-    if (split) out << " id " << shard.range.id << " depth " << shard.range.depth;
+    if (format >= kSplitFormat) out << " id " << shard.range.id << " depth " << shard.range.depth;
     out << " slot " << shard.slot << " node " << shard.node;
     totals("lasting", shard.lasting);
     totals("expiring", shard.expiring);
@@ -159,12 +183,20 @@ Result<BackupManifest> FromText(std::string_view text) {
   if (!body->starts_with(kHead)) return Damaged("does not have a Decree backup header");
   Words words(body->substr(kHead.size()));
   std::uint64_t format = 0;
-  if (words.Number(&format).ok() && (format < kFirstFormat || format > kSplitFormat)) {
-    return UnknownFormat("the backup", format, kSplitFormat);
+  if (words.Number(&format).ok() && (format < kFirstFormat || format > kStoreFormat)) {
+    return UnknownFormat("the backup", format, kStoreFormat);
   }
   BackupManifest manifest;
   std::uint32_t shards = 0;
   words.Name("cluster").Hex(&manifest.cluster).Name("begun").Number(&manifest.begun_ms);
+  manifest.store.id = manifest.cluster;
+  if (format >= kStoreFormat) {
+    words.Name("store")
+        .Hex(&manifest.store.id)
+        .Name("generation")
+        .Number(&manifest.store.generation);
+    words.Name("settings").Bytes(&manifest.store.settings);
+  }
   words.Name("shards").Number(&shards);
   if (format >= kPartialFormat) {
     words.Shards("stale", shards, &manifest.gaps.stale);
@@ -175,7 +207,7 @@ Result<BackupManifest> FromText(std::string_view text) {
     std::size_t files = 0;
     words.Name("shard").Number(&shard.shard);
     shard.range.id = shard.shard;
-    if (format == kSplitFormat) {
+    if (format >= kSplitFormat) {
       words.Name("id").Number(&shard.range.id).Name("depth").Number(&shard.range.depth);
     }
     words.Name("slot").Number(&shard.slot).Name("node").Number(&shard.node);

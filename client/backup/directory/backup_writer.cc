@@ -104,6 +104,7 @@ bool Same(const BackupFile& a, const BackupFile& b) {
 struct BackupWriter::Impl {
   explicit Impl(const BackupOptions& from) : options(from) {
     options.directory = Normal(from.directory);
+    if (options.store.id == 0) options.store.id = options.cluster;
   }
 
   BackupRange RangeOf(std::uint32_t shard) const {
@@ -324,7 +325,7 @@ Result<BackupManifest> BackupWriter::Finish() { return FinishPartial({}); }
 
 // The names of all directories are durable before the manifest is written.
 Result<BackupManifest> BackupWriter::FinishPartial(const ShardGaps& gaps) {
-  BackupManifest manifest{impl_->options.cluster, impl_->begun_ms, {}, gaps};
+  BackupManifest manifest{impl_->options.cluster, impl_->begun_ms, {}, gaps, impl_->options.store};
   for (std::uint32_t shard = 0; shard < impl_->options.shards; ++shard) {
     if (gaps.missing.contains(shard)) {
       manifest.shards.emplace_back().shard = shard;
