@@ -121,7 +121,9 @@ void Importer::Send(const BatchPtr& batch, int tries_left) {
         !result && result.error() == Errc::kBusy && written() + skipped() > before;
     OnResult(batch, tries_left + (overtaken ? 1 : 0), WithoutValue(result));
   };
-  if (batch->lines.size() == 1 && !if_absent_) {
+  const auto expires = [](const Line& line) { return line.record.expires_at_ms != 0; };
+  const bool reports = report_expiry_ && std::ranges::any_of(batch->lines, expires);
+  if (batch->lines.size() == 1 && !if_absent_ && !reports) {
     const Record& record = batch->lines.front().record;
     WriteOptions options = ExpiryOptions(record, batch->lines.front().time);
     options.timeout = timeout_ / kTries;
@@ -133,7 +135,22 @@ void Importer::Send(const BatchPtr& batch, int tries_left) {
     options.if_absent = if_absent_;
     writes.Put(line.record.key, line.record.value, options);
   }
-  db_.AsyncBatch(std::move(writes), BatchOptions{timeout_ / kTries}, done);
+  if (!reports) return db_.AsyncBatch(std::move(writes), BatchOptions{timeout_ / kTries}, done);
+  db_.AsyncExecute(std::move(writes), BatchOptions{timeout_ / kTries},
+                   [this, batch, done](const Result<std::vector<OpResult>>& results) {
+                     if (results) ReportExpiriesOf(*batch, *results);
+                     done(results);
+                   });
+}
+
+void Importer::ReportExpiriesOf(const Batch& batch, const std::vector<OpResult>& results) const {
+  DECREE_CHECK(results.size() == batch.lines.size());
+  for (std::size_t i = 0; i < results.size(); ++i) {
+    const auto& expires_at = results[i].expires_at;
+    if (!expires_at) continue;
+    const auto unix_ms = expires_at->time_since_epoch() / std::chrono::milliseconds(1);
+    report_expiry_(batch.lines[i].record, static_cast<std::uint64_t>(unix_ms));
+  }
 }
 
 void Importer::OnResult(const BatchPtr& batch, int tries_left, const Status& result) {

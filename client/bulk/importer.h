@@ -37,6 +37,10 @@ class Importer {
   // Call these before the first record.
   void KeepExistingKeys();
   void ShareMemoryWith(std::size_t importers) { max_bytes_ /= importers; }  // this one included
+  // `report` gets each written record that has an expiry, with the expiry that the cluster gave it.
+  // It runs on the client's threads.
+  using ExpiryReport = std::function<void(const Record&, std::uint64_t expires_at_ms)>;
+  void ReportExpiries(ExpiryReport report) { report_expiry_ = std::move(report); }
 
   // Waits while too many are under way, or one of its key: the last line of a key stays. Lines
   // must come in increasing order. `time` is the clock for the record's expiry time.
@@ -81,6 +85,7 @@ class Importer {
   void LookUp(const BatchPtr& batch);
   void SendAbsent(const BatchPtr& batch, const std::vector<OpResult>& found);
   void Send(const BatchPtr& batch, int tries_left);
+  void ReportExpiriesOf(const Batch& batch, const std::vector<OpResult>& results) const;
   void OnResult(const BatchPtr& batch, int tries_left, const Status& result);
   void StartInPieces(Batch& batch, std::size_t lines_per_piece);
   // Replaces the batch by pieces, to which `piece_of` assigns each index. None may stay empty.
@@ -95,6 +100,7 @@ class Importer {
   const std::uint32_t roots_;
   std::atomic<std::uint64_t> written_{0};
   bool if_absent_ = false;
+  ExpiryReport report_expiry_;
   std::atomic<std::int64_t> lookups_left_{0};  // batches whose keys are read before the write
   std::size_t max_bytes_ = std::size_t{32} << 20;  // under way
   std::atomic<std::uint64_t> skipped_{0};

@@ -10,8 +10,8 @@
 
 #include "client/backup/copy/backup.h"
 #include "client/backup/copy/shard_gaps.h"
-#include "client/backup/location/fetch.h"
 #include "client/backup/location/location_backup.h"
+#include "client/backup/restore/location_source.h"
 #include "client/backup/restore/prefix_restore.h"
 #include "client/backup/restore/restore.h"
 #include "kv/base/process_exit.h"
@@ -72,37 +72,33 @@ Status CheckRestoreOptions(const RestoreOptions& options, bool from_location) {
   return {};
 }
 
-Status CheckTarget(const RestoreOptions& options, const Client& db) {
-  return options.prefix ? Status() : bulk::CheckRestoreTarget({options.resume, kBulkTimeout}, db);
-}
-
-Result<RestoreSummary> RestoreBackup(const Backup& backup, std::uint64_t time_ms,
-                                     const RestoreOptions& options, Client& db) {
+Result<RestoreSummary> RestoreBackup(bulk::RestoreSource& source, const RestoreOptions& options,
+                                     Client& db) {
+  const bulk::RestoreRequest whole{options.resume, kBulkTimeout};
+  const Status target = options.prefix ? Status() : bulk::CheckRestoreTarget(whole, db);
+  if (!target) return target.error();
   const Result<bulk::RestoreReport> done =
       options.prefix
-          ? bulk::RestorePrefix({*options.prefix, options.overwrite, kBulkTimeout}, backup, db)
-          : bulk::Restore({options.resume, kBulkTimeout}, backup, db);
+          ? bulk::RestorePrefix({*options.prefix, options.overwrite, kBulkTimeout}, source, db)
+          : bulk::Restore(whole, source, db);
   if (!done) return done.error();
-  const std::chrono::system_clock::time_point time{std::chrono::milliseconds(time_ms)};
-  return RestoreSummary{time, done->records, done->skipped, done->expired};
+  const std::chrono::milliseconds time(source.description().time_ms);
+  return RestoreSummary{std::chrono::system_clock::time_point(time), done->records, done->skipped,
+                        done->expired};
 }
 
-Result<RestoreSummary> RestoreFromDirectory(const std::string& directory,
-                                            const RestoreOptions& options, Client& db) {
-  const Result<Backup> backup = Backup::OpenPartial(directory);
-  if (!backup) return backup.error();
-  const ShardGaps gaps = backup->manifest().GapsById();
-  if (!gaps.empty() && !options.accept_loss) {
-    return Error(Errc::kPreconditionFailed,
-                 directory + " is a partial backup: " + bulk::DescribeGaps(gaps) +
-                     "; set accept_loss to restore what it holds");
-  }
-  if (const Status target = CheckTarget(options, db); !target) return target.error();
-  return RestoreBackup(*backup, backup->manifest().begun_ms, options, db);
+using SourceResult = Result<std::unique_ptr<bulk::RestoreSource>>;
+
+SourceResult OpenDirectory(const std::string& directory, const RestoreOptions& options) {
+  SourceResult source = bulk::OpenDirectorySource(directory);
+  if (!source || (*source)->description().gaps.empty() || options.accept_loss) return source;
+  return Error(Errc::kPreconditionFailed, directory + " is a partial backup: " +
+                                              bulk::DescribeGaps((*source)->description().gaps) +
+                                              "; set accept_loss to restore what it holds");
 }
 
-Result<RestoreSummary> RestoreFromLocation(const objects::Location& location,
-                                           const RestoreOptions& options, Client& db) {
+SourceResult OpenLocation(const objects::Location& location, const RestoreOptions& options,
+                          const std::string& data_directory) {
   std::optional<std::uint64_t> at_ms;
   if (options.at) {
     const auto at = std::chrono::floor<std::chrono::milliseconds>(options.at->time_since_epoch());
@@ -112,10 +108,8 @@ Result<RestoreSummary> RestoreFromLocation(const objects::Location& location,
   if (!repository) return repository.error();
   const Result<bulk::BackupIndex> index = repository->Choose(at_ms);
   if (!index) return index.error();
-  if (const Status target = CheckTarget(options, db); !target) return target.error();
-  const auto fetched = bulk::FetchToScratch(*repository, *index, options.scratch);
-  if (!fetched) return fetched.error();
-  return RestoreBackup(fetched->backup, index->id.time_ms, options, db);
+  const std::string& scratch = options.scratch.empty() ? data_directory : options.scratch;
+  return bulk::MakeLocationSource(*repository, *index, {scratch, data_directory});
 }
 
 }  // namespace
@@ -144,14 +138,16 @@ Status BackUpNode(const std::shared_ptr<NodeGate>& gate, const std::string& targ
 }
 
 Result<RestoreSummary> RestoreNode(const std::shared_ptr<NodeGate>& gate, const std::string& source,
-                                   const RestoreOptions& options) {
+                                   const RestoreOptions& options,
+                                   const std::string& data_directory) {
   const auto location = LocationOf(source, true);
   if (!location) return location.error();
   const Status valid = CheckRestoreOptions(options, location->has_value());
   if (!valid) return valid.error();
   return RunUnlessNodeFails<RestoreSummary>(gate, [=, location = *location](Client& db) {
-    return location ? RestoreFromLocation(*location, options, db)
-                    : RestoreFromDirectory(source, options, db);
+    const SourceResult opened = location ? OpenLocation(*location, options, data_directory)
+                                         : OpenDirectory(source, options);
+    return opened ? RestoreBackup(**opened, options, db) : opened.error();
   });
 }
 

@@ -13,6 +13,7 @@ namespace decree {
 Status BackUpNode(const std::shared_ptr<NodeGate>& gate, const std::string& target,
                   NodeBackupOptions options);
 Result<RestoreSummary> RestoreNode(const std::shared_ptr<NodeGate>& gate, const std::string& source,
-                                   const RestoreOptions& options);
+                                   const RestoreOptions& options,
+                                   const std::string& data_directory);
 
 }  // namespace decree

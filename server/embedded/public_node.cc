@@ -170,8 +170,7 @@ Status Node::Restore(const std::string& directory, RestoreOptions options) {
 
 Result<RestoreSummary> Node::RestoreAndReport(const std::string& directory,
                                               RestoreOptions options) {
-  if (options.scratch.empty()) options.scratch = impl_->first_dir;
-  return RestoreNode(impl_->gate, directory, options);
+  return RestoreNode(impl_->gate, directory, options, impl_->first_dir);
 }
 
 std::uint32_t Node::id() const { return impl_->id; }

@@ -120,11 +120,9 @@ Status StartupRestore::Restore(const bulk::Repository& repository, Client& db) {
     host_.Log(LogLevel::kInfo, "restoring " + backup);
     fetched_.reset();
     fetched_id_ = index->id;
-    auto fetched = bulk::FetchToScratch(repository, *index, scratch_parent_);
-    if (!fetched) return fetched.error();
-    fetched_ = *std::move(fetched);
+    fetched_ = bulk::MakeLocationSource(repository, *index, {scratch_parent_, scratch_parent_});
   }
-  const Result<bulk::RestoreReport> done = bulk::Restore(StartupRequest(), fetched_->backup, db);
+  const Result<bulk::RestoreReport> done = bulk::Restore(StartupRequest(), *fetched_, db);
   if (!done) return done.error() == Errc::kPreconditionFailed ? NotNew(backup) : done.error();
   host_.Log(LogLevel::kInfo, "restored " + backup + ": " + std::to_string(done->records) +
                                  " records, " + std::to_string(done->expired) + " had expired");

@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "client/backup/location/fetch.h"
+#include "client/backup/restore/location_source.h"
 #include "server/embedded/backup_host.h"
 
 namespace decree {
@@ -29,7 +29,7 @@ class StartupRestore {
   const std::string scratch_parent_;
   // These spare the next Step the work that is done.
   std::optional<bulk::BackupId> fetched_id_;
-  std::optional<bulk::FetchedBackup> fetched_;
+  std::unique_ptr<bulk::RestoreSource> fetched_;
   bool restored_ = false;
   bool may_resume_ = false;  // the store's keys can only be those of a restore at a start
 };

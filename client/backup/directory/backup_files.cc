@@ -17,6 +17,7 @@
 #include "kv/engine/row_cut.h"
 #include "kv/engine/undo_reader.h"
 #include "kv/fs/posix_file.h"
+#include "kv/fs/staged_file.h"
 #include "kv/state/kv_rows.h"
 #include "kv/state/state_machine.h"
 
@@ -200,6 +201,39 @@ Status CheckContent(store::Files& files, const std::string& directory, const Bac
   }
   if (ChecksumText(sum.Get()) == file.checksum) return {};
   return Error(Errc::kCorruption, path + " is damaged: its checksum does not match the manifest");
+}
+
+Result<BackupFile> ReceiveFile(const BackupSource& source, const BackupFile& file,
+                               store::File& out) {
+  FileChecksum sum;
+  BackupFile got{file.name, 0, {}};
+  while (got.bytes < file.bytes) {
+    const Result<std::string> bytes = source.read(file, got.bytes);
+    if (!bytes) return bytes.error();
+    if (bytes->empty()) break;
+    const Status written = store::WriteInPieces(out, got.bytes, *bytes);
+    if (!written) return written.error();
+    sum.Add(*bytes);
+    got.bytes += bytes->size();
+  }
+  got.checksum = ChecksumText(sum.Get());
+  if (got.bytes == file.bytes && (file.checksum.empty() || got.checksum == file.checksum))
+    return got;
+  return Error(Errc::kCorruption, file.name + " received from node " + std::to_string(source.node) +
+                                      " does not match its checksum");
+}
+
+Status ReceiveShard(const std::string& shard_directory, const BackupSource& source) {
+  const auto files = store::SystemFiles();
+  if (Status made = files->MakeDirectory(shard_directory); !made) return made;
+  for (const BackupFile& file : source.files) {
+    if (Status plain = store::CheckStagedAppend(file.name, 0, 0); !plain) return plain;
+    if (Status small = CheckLimit(shard_directory, file); !small) return small;
+    const auto out = files->Open(shard_directory + "/" + file.name, store::File::Mode::kCreate);
+    if (!out) return out.error();
+    if (const auto received = ReceiveFile(source, file, **out); !received) return received.error();
+  }
+  return {};
 }
 
 Status CheckState(const std::string& shard_directory, const std::vector<BackupFile>& listed) {

@@ -22,6 +22,13 @@ Status CheckSize(const std::string& directory, const BackupFile& file);
 // Checks the size, and only then reads the file. kCancelled: the program was interrupted.
 Status CheckContent(store::Files& files, const std::string& directory, const BackupFile& file);
 
+// Writes one of the source's files to `out`, and returns it with its checksum. kCorruption: it is
+// not as listed.
+Result<BackupFile> ReceiveFile(const BackupSource& source, const BackupFile& file,
+                               store::File& out);
+// Creates the directory with all files of the source. It syncs nothing, so it is for scratch space.
+Status ReceiveShard(const std::string& shard_directory, const BackupSource& source);
+
 // Opens a shard, which has the `listed` files, and reads no record. kCorruption: it does not hold
 // the state of its source. Summarize and VisitRecords check that too.
 Status CheckState(const std::string& shard_directory, const std::vector<BackupFile>& listed);

@@ -11,7 +11,6 @@
 #include "client/backup/directory/backup_manifest.h"
 #include "decree/backup.h"
 #include "kv/api/shard_ranges.h"
-#include "kv/base/file_checksum.h"
 #include "kv/fs/posix_file.h"
 #include "kv/fs/staged_file.h"
 
@@ -196,23 +195,8 @@ Result<BackupFile> BackupWriter::Impl::Fetch(const std::string& path, const Back
   if (Status removed = Remove(path); !removed) return removed.error();
   const auto out = files->Open(path, store::File::Mode::kCreate);
   if (!out) return out.error();
-  FileChecksum sum;
-  BackupFile got{file.name, 0, {}};
-  while (got.bytes < file.bytes) {
-    const Result<std::string> bytes = source.read(file, got.bytes);
-    if (!bytes) return bytes.error();
-    if (bytes->empty()) break;
-    const Status written = store::WriteInPieces(**out, got.bytes, *bytes);
-    if (!written) return Discard(path, written.error());
-    sum.Add(*bytes);
-    got.bytes += bytes->size();
-  }
-  got.checksum = backup::ChecksumText(sum.Get());
-  if (got.bytes != file.bytes || (!file.checksum.empty() && got.checksum != file.checksum)) {
-    return Error(Errc::kCorruption, file.name + " received from node " +
-                                        std::to_string(source.node) +
-                                        " does not match its checksum");
-  }
+  Result<BackupFile> got = backup::ReceiveFile(source, file, **out);
+  if (!got) return Discard(path, got.error());
   if (Status synced = (*out)->Sync(); !synced) return Discard(path, synced.error());
   return got;
 }

@@ -5,6 +5,7 @@
 #include <mutex>
 #include <utility>
 
+#include "client/backup/location/scratch_directory.h"
 #include "client/bulk/backup_threads.h"
 #include "kv/base/check.h"
 #include "kv/base/hex.h"
@@ -25,7 +26,6 @@ class ShardFetcher {
 
  private:
   Status FetchShard(std::uint32_t number);
-  Result<std::string> Read(const IndexFile& file, std::uint64_t offset);
   void Report(std::uint32_t shards, std::uint64_t bytes);
 
   const Repository& repository_;
@@ -60,31 +60,18 @@ void ShardFetcher::Report(std::uint32_t shards, std::uint64_t bytes) {
   progress_({phase_, shards_done_, total, shards_done_ == total, {}, bytes_read_});
 }
 
-Result<std::string> ShardFetcher::Read(const IndexFile& file, std::uint64_t offset) {
-  if (Interrupted()) return GivenUp();
-  DECREE_CHECK(offset % kPackBytes == 0);  // the writer takes whole pieces
-  Result<std::string> bytes = repository_.ReadExtent(file.extents.at(offset / kPackBytes));
-  if (bytes) Report(0, bytes->size());
-  return bytes;
-}
-
 Status ShardFetcher::FetchShard(std::uint32_t number) {
   if (Interrupted()) return GivenUp();
   const IndexShard& shard = index_.shards[number];
-  BackupSource source;
-  source.node = shard.node;
-  std::map<std::string_view, const IndexFile*> by_name;
-  for (const IndexFile& file : shard.files) {
-    source.files.push_back({file.name, file.bytes, ToHex64(file.checksum)});
-    by_name[file.name] = &file;
-  }
-  source.read = [&](const BackupFile& file, std::uint64_t offset) {
-    return Read(*by_name.at(file.name), offset);
+  BackupSource source = ReadShardFrom(repository_, shard);
+  source.read = [this, read = source.read](const BackupFile& file, std::uint64_t offset) {
+    Result<std::string> bytes = read(file, offset);
+    if (bytes) Report(0, bytes->size());
+    return bytes;
   };
   Status copied = writer_->CopyShard(number, source);
   if (copied || copied.error() != Errc::kConflict) return copied;
-  return Error(Errc::kCorruption, "the files of shard " + std::to_string(shard.id) +
-                                      " hold another range than the index says");
+  return HoldsAnotherRange(shard);
 }
 
 Status ShardFetcher::Run(const std::function<Status(std::uint32_t, Status)>& then) {
@@ -98,39 +85,38 @@ Status ShardFetcher::Run(const std::function<Status(std::uint32_t, Status)>& the
                       repository_.options().threads, fetch);
 }
 
-Result<Backup> FetchInto(const Repository& repository, const BackupIndex& index,
-                         const std::string& directory, bool link_to_siblings,
-                         const ProgressSink& progress) {
+}  // namespace
+
+BackupSource ReadShardFrom(const Repository& repository, const IndexShard& shard) {
+  BackupSource source;
+  source.node = shard.node;
+  std::map<std::string_view, const IndexFile*> by_name;
+  for (const IndexFile& file : shard.files) {
+    source.files.push_back({file.name, file.bytes, ToHex64(file.checksum)});
+    by_name[file.name] = &file;
+  }
+  source.read = [&repository, by_name = std::move(by_name)](
+                    const BackupFile& file, std::uint64_t offset) -> Result<std::string> {
+    if (Interrupted()) return GivenUp();
+    DECREE_CHECK(offset % kPackBytes == 0);  // the receiver takes whole pieces
+    return repository.ReadExtent(by_name.at(file.name)->extents.at(offset / kPackBytes));
+  };
+  return source;
+}
+
+Error HoldsAnotherRange(const IndexShard& shard) {
+  return {Errc::kCorruption, "the files of shard " + std::to_string(shard.id) +
+                                 " hold another range than the index says"};
+}
+
+Result<Backup> Fetch(const Repository& repository, const BackupIndex& index,
+                     const std::string& directory, const ProgressSink& progress) {
   ShardFetcher fetcher(repository, index, "fetch", progress);
-  Status fetched = fetcher.Begin(directory, link_to_siblings);
+  Status fetched = fetcher.Begin(directory, true);
   if (fetched) fetched = fetcher.Run([](std::uint32_t /*shard*/, Status status) { return status; });
   if (!fetched) return fetched.error();
   if (const auto finished = fetcher.writer().Finish(); !finished) return finished.error();
   return Backup::Open(directory);
-}
-
-}  // namespace
-
-Result<Backup> Fetch(const Repository& repository, const BackupIndex& index,
-                     const std::string& directory, const ProgressSink& progress) {
-  return FetchInto(repository, index, directory, true, progress);
-}
-
-Result<FetchedBackup> FetchToScratch(const Repository& repository, const BackupIndex& index,
-                                     const std::string& scratch_parent,
-                                     const ProgressSink& progress) {
-  auto scratch = ScratchDirectory::Create(scratch_parent);
-  if (!scratch) return scratch.error();
-  std::error_code unknown;
-  const std::uintmax_t available = std::filesystem::space(scratch_parent, unknown).available;
-  if (!unknown && available < index.Bytes()) {
-    return Error(Errc::kNoSpace, "the backup needs " + std::to_string((index.Bytes() >> 20) + 1) +
-                                     " MiB of scratch space, but " + scratch_parent + " has " +
-                                     std::to_string(available >> 20) + " MiB free");
-  }
-  Result<Backup> backup = FetchInto(repository, index, (*scratch)->path(), false, progress);
-  if (!backup) return backup.error();
-  return FetchedBackup{*std::move(scratch), *std::move(backup)};
 }
 
 Result<VerifyReport> VerifyAtLocation(const Repository& repository, const BackupIndex& index,

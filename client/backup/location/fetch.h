@@ -1,14 +1,12 @@
 // Turns a backup at a location into a backup directory. BackupWriter checks every file, reads every
-// row and computes the digests, so damage is found before a restore writes anything. Blocks.
+// row and computes the digests. Blocks.
 #pragma once
 
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <string>
 
 #include "client/backup/location/repository.h"
-#include "client/backup/location/scratch_directory.h"
 #include "client/bulk/progress.h"
 #include "decree/backup.h"
 
@@ -18,14 +16,9 @@ namespace decree::bulk {
 Result<Backup> Fetch(const Repository& repository, const BackupIndex& index,
                      const std::string& directory, const ProgressSink& progress = IgnoreProgress);
 
-struct FetchedBackup {
-  std::unique_ptr<ScratchDirectory> scratch;
-  Backup backup;
-};
-// kNoSpace, before anything is fetched: the backup does not fit into `scratch_parent`.
-Result<FetchedBackup> FetchToScratch(const Repository& repository, const BackupIndex& index,
-                                     const std::string& scratch_parent,
-                                     const ProgressSink& progress = IgnoreProgress);
+// The shard's files, as a node would serve them. Both arguments must outlive the result.
+BackupSource ReadShardFrom(const Repository& repository, const IndexShard& shard);
+Error HoldsAnotherRange(const IndexShard& shard);  // than its entry in the index says
 
 struct VerifyReport {
   std::uint64_t records = 0;               // of the intact shards

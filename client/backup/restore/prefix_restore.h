@@ -7,7 +7,6 @@
 
 #include "client/backup/restore/restore.h"
 #include "client/bulk/progress.h"
-#include "decree/backup.h"
 #include "decree/client.h"
 
 namespace decree::bulk {
@@ -17,10 +16,11 @@ struct PrefixRestoreRequest {
   bool overwrite = false;  // otherwise existing keys are kept, and counted as skipped
   std::chrono::milliseconds timeout{10'000};  // of each request
   ProgressSink progress = IgnoreProgress;
+  bool dry_run = false;  // writes nothing, and reports what a restore would do now
 };
 
-// Checks all files before the first write. After an error, the same request finishes the work.
-Result<RestoreReport> RestorePrefix(const PrefixRestoreRequest& request, const Backup& backup,
+// Writes no record of a damaged shard. After an error, the same request finishes the work.
+Result<RestoreReport> RestorePrefix(const PrefixRestoreRequest& request, RestoreSource& source,
                                     Client& db);
 
 }  // namespace decree::bulk

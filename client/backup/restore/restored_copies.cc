@@ -1,181 +1,165 @@
-// The backup and the cluster may divide the hashes differently, so shards are compared in groups
-// that cover the same hashes on both sides. A group's rows are read in windows of keys, of which
-// only digests are kept.
+// A scan digests the cluster's rows. Then the backup is read one shard at a time, and its records
+// are looked up unless the digests already tell whether they have copies. In the end, the digest of
+// the copies must be that of the scan.
 #include "client/backup/restore/restored_copies.h"
 
 #include <algorithm>
 #include <atomic>
-#include <bit>
-#include <map>
+#include <bitset>
 #include <mutex>
-#include <string>
-#include <vector>
 
-#include "client/bulk/backup_threads.h"
-#include "client/bulk/start_operation.h"
-#include "client/src/call.h"
-#include "kv/api/shard_ranges.h"
-#include "kv/base/check.h"
-#include "kv/base/flat_map.h"
-#include "kv/routing/key_scan.h"
+#include "client/backup/restore/shard_phase.h"
+#include "kv/base/shard_range.h"
 
 namespace decree::bulk {
 namespace {
 
-constexpr std::uint32_t kGroupsAtOnce = 8;
-constexpr std::size_t kRowsInAllWindows = std::size_t{1} << 18;
-constexpr std::size_t kRowsPerCopyPage = 4096;
-static_assert(kRowsInAllWindows >= 2 * std::size_t{kMaxShards}, "a page has at least one row");
+// The last writes of the interrupted restore may arrive during the search.
+constexpr int kSearchTries = 3;
 
-// Of the shard with the most hashes. Those that have never split share the hashes that are left.
-Depth LeastDepth(const std::vector<BackupShard>& shards) {
-  Depth least = kMaxDepth;
-  std::uint64_t unsplit = 0;
-  std::uint64_t split_buckets = 0;
-  for (const BackupShard& shard : shards) {
-    const Depth depth = std::min(shard.range.depth, kMaxDepth);
-    if (depth == 0) {
-      ++unsplit;
-    } else {
-      least = std::min(least, depth);
-      split_buckets += kMaxShards >> depth;
-    }
-  }
-  if (unsplit == 0) return least;
-  if (split_buckets + unsplit > kMaxShards) return 0;
-  const std::uint64_t roots = kMaxShards * unsplit / (kMaxShards - split_buckets);
-  return std::min(least, static_cast<Depth>(std::bit_width(roots) - 1));
+std::uint64_t ExpiryMsOf(const Value& row) {
+  if (!row.expires_at) return 0;
+  const auto since_1970 = row.expires_at->time_since_epoch();
+  return static_cast<std::uint64_t>(since_1970 / std::chrono::milliseconds(1));
 }
 
-// The backup's shards of each group, without the empty ones. A manifest does not say how many
-// shards the store began with, so only a key tells which hashes a shard has.
-Result<std::vector<std::vector<std::uint32_t>>> GroupShards(const Backup& backup, Depth depth) {
-  const ShardRanges ranges(1U << depth);
-  std::vector<std::vector<std::uint32_t>> groups(ranges.roots());
-  std::mutex mutex;
-  const auto shards = static_cast<std::uint32_t>(backup.manifest().shards.size());
-  const Status read = ForEachShard(shards, kGroupsAtOnce, [&](std::uint32_t shard) {
-    return backup.ForEachFrom(shard, {}, [&](const BackupRecord& first) {
-      const std::lock_guard lock(mutex);
-      groups[ranges.Locate(first.key).value].push_back(shard);
-      return false;
-    });
-  });
-  if (!read) return read.error();
-  return groups;
+bool IsSameExpiry(std::uint64_t one_ms, std::uint64_t other_ms) {
+  const auto [early, late] = std::minmax(one_ms, other_ms);
+  return early == 0 ? late == 0 : late - early <= kExpiryToleranceMs;
 }
 
-class GroupSearch {
+class ShardSearch {
  public:
-  GroupSearch(const Client& db, const Backup& backup, const CopySearch& search, std::uint32_t group,
-              std::uint32_t groups)
-      : db_(db),
-        backup_(backup),
-        search_(search),
-        roots_(search.roots / groups),
-        window_rows_(kRowsInAllWindows / std::min(groups, kGroupsAtOnce)),
-        page_rows_(std::min(kRowsPerCopyPage, window_rows_ / 2 / roots_)) {
-    DECREE_CHECK(page_rows_ > 0);
-    for (std::uint32_t i = 0; i < roots_; ++i) unread_.emplace("", ShardId{group * roots_ + i});
-  }
+  ShardSearch(const RestoreTarget& target, const ScannedRows& scanned, const SourceShard& shard,
+              ShardState& state)
+      : target_(target), scanned_(scanned), shard_(shard), state_(state) {}
 
-  // As HoldsOnlyCopies.
-  Result<bool> Run(const std::vector<std::uint32_t>& sources) {
-    for (std::string start; !foreign_; start = unread_.begin()->first + '\0') {
-      while (!unread_.empty() && window_.size() < window_rows_ && !foreign_) {
-        if (const Status read = ReadPage(); !read) return read.error();
-      }
-      for (const std::uint32_t source : sources) {
-        if (const Status read = Match(source, start); !read) return read.error();
-      }
-      if (unread_.empty()) return window_.empty() && !foreign_;
-      // Only the last page of each root can reach beyond the window.
-      if (window_.size() > page_rows_ * roots_) break;
-    }
-    return false;
-  }
+  // Returns how many slices have both records of this shard and rows.
+  Result<std::size_t> FindSlices();
+  Status FindCopies();
+  const ExpiryTotals& copies() const { return copies_; }
+  const ExpiryTotals& restored() const { return restored_; }
 
  private:
-  // Of the root that is furthest behind.
-  Status ReadPage() {
-    if (Interrupted()) return GivenUp();
-    const auto next = unread_.extract(unread_.begin());
-    KeyRange range{.after = next.key(),
-                   .limit = static_cast<std::uint32_t>(page_rows_),
-                   .consistency = Consistency::kPerShard,
-                   .shard = next.mapped()};
-    const OperationResult page =
-        StartOperation(db_, ToOperation(std::move(range), search_.timeout)).get();
-    if (page.code != Errc::kOk) return detail::ToError(page);
-    for (const ScanRow& row : page.scan.rows) {
-      window_.emplace(RecordSum::Of(row.key, row.value).high, row.expires_at_ms);
-      if (row.version <= VersionAt(backup_.manifest().begun_ms)) foreign_ = true;
-    }
-    if (!page.scan.rows.empty()) last_key_ = std::max(last_key_, page.scan.rows.back().key);
-    if (page.scan.complete) return {};
-    if (page.scan.rows.empty()) {
-      return Error(Errc::kCorruption,
-                   "the scan of shard " + ToString(next.mapped()) + " ended early");
-    }
-    unread_.emplace(page.scan.rows.back().key, next.mapped());
-    return {};
+  bool IsKnownToHaveCopy(std::uint64_t expires_at_ms) const {
+    return has_all_lasting_ && expires_at_ms == 0;
   }
+  void Visit(const RowLookup::Wanted& record, const Value* row);
 
-  // Visits the records up to the key through which all roots are read, and drops their copies.
-  Status Match(std::uint32_t source, const std::string& start) {
-    return backup_.ForEachFrom(source, start, [&](const BackupRecord& record) {
-      if (foreign_ || (!unread_.empty() && record.key > unread_.begin()->first)) return false;
-      const RecordSum sum = RecordSum::Of(record.key, record.value);
-      const auto row = window_.find(sum.high);
-      if (row == window_.end()) {
-        search_.visit(source, record, nullptr);
-      } else {
-        const RestoredCopy copy{row->second, sum};
-        window_.erase(row);
-        search_.visit(source, record, &copy);
-      }
-      return !search_.may_skip_the_rest || record.key <= last_key_;
-    });
-  }
-
-  const Client& db_;
-  const Backup& backup_;
-  const CopySearch& search_;
-  const std::uint32_t roots_;
-  const std::size_t window_rows_;
-  const std::size_t page_rows_;
-  std::multimap<std::string, ShardId> unread_;  // roots with more rows, by the last key read
-  // The expiry of each row, by the digest of its key and value.
-  FlatMap<std::uint64_t, WallMs> window_;
-  std::string last_key_;  // the highest that was read
-  bool foreign_ = false;  // a key is older than the backup
+  const RestoreTarget& target_;
+  const ScannedRows& scanned_;
+  const SourceShard& shard_;
+  ShardState& state_;
+  bool has_all_lasting_ = false;
+  std::uint64_t unexplained_rows_ = 0;
+  ExpiryTotals copies_{target_.origin_ms};
+  ExpiryTotals restored_{target_.origin_ms};
 };
+
+// Only its keys tell which hashes a shard has: a backup does not say how many roots its store had.
+Result<std::size_t> ShardSearch::FindSlices() {
+  std::bitset<kMaxShards> seen;
+  RecordTotals lasting;
+  const Status read = shard_.for_each_from({}, [&](const BackupRecord& record) {
+    const std::uint32_t slice = SliceOf(record.key);
+    if (seen[slice] || scanned_.slices[slice].rows == 0) return true;
+    seen[slice] = true;
+    unexplained_rows_ += scanned_.slices[slice].rows;
+    lasting.Add(scanned_.slices[slice].lasting);
+    return true;
+  });
+  if (!read) return read.error();
+  has_all_lasting_ = lasting == shard_.lasting;
+  return seen.count();
+}
+
+Status ShardSearch::FindCopies() {
+  state_ = {.start = std::nullopt, .lasting = shard_.lasting, .expiring = shard_.expiring};
+  if (has_all_lasting_) {
+    copies_.Add(0, shard_.lasting);
+    unexplained_rows_ -= shard_.lasting.records;
+    if (shard_.expiring.records == 0) {
+      state_.found = shard_.lasting.records;
+      return {};
+    }
+  }
+  RowLookup lookup(target_, std::bind_front(&ShardSearch::Visit, this));
+  const Status read = shard_.for_each_from({}, [&](const BackupRecord& record) {
+    const bool may_have_copy =
+        unexplained_rows_ > 0 && scanned_.slices[SliceOf(record.key)].rows > 0;
+    return lookup.Add(record, may_have_copy && !IsKnownToHaveCopy(record.expires_at_ms));
+  });
+  return read ? lookup.Finish() : read;
+}
+
+void ShardSearch::Visit(const RowLookup::Wanted& record, const Value* row) {
+  bool has_copy = IsKnownToHaveCopy(record.expires_at_ms);
+  bool finished = has_copy;
+  if (row != nullptr && RecordSum::Of(record.key, row->value) == record.sum) {
+    has_copy = true;
+    finished = IsSameExpiry(ExpiryMsOf(*row), record.expires_at_ms);
+    copies_.Add(ExpiryMsOf(*row), TotalsOf(record.sum));
+    if (finished && row->expires_at) restored_.Add(ExpiryMsOf(*row), TotalsOf(record.sum));
+    if (unexplained_rows_ > 0) --unexplained_rows_;
+  }
+  if (finished) ++state_.found;
+  if (!has_copy && target_.HasExpired(record.expires_at_ms)) {
+    finished = true;
+    ++state_.expired;
+    state_.unwritten.Add(TotalsOf(record.sum));
+  }
+  if (!finished && !state_.start) state_.start = record.key;
+  if (!state_.start) return;
+  state_.has_copy.push_back(has_copy);
+  state_.finished.push_back(finished);
+}
+
+// Returns the totals of the copies.
+Result<ExpiryTotals> SearchShards(const RestoreTarget& target, RestoreSource& source,
+                                  const ScannedRows& scanned, RestoreState& state) {
+  std::atomic<std::size_t> slices_left = static_cast<std::size_t>(
+      std::ranges::count_if(scanned.slices, [](const auto& slice) { return slice.rows > 0; }));
+  std::mutex mutex;
+  ExpiryTotals copies(target.origin_ms);
+  const auto search_shard = [&](std::uint32_t number) -> Status {
+    if (slices_left == 0) return {};
+    const Result<SourceShard> shard = source.OpenShard(number);
+    if (!shard) return shard.error();
+    ShardSearch search(target, scanned, *shard, state.shards[number]);
+    const Result<std::size_t> slices = search.FindSlices();
+    if (!slices || *slices == 0) return slices ? Status() : slices.error();
+    slices_left -= *slices;
+    if (Status found = search.FindCopies(); !found) return found;
+    const std::lock_guard lock(mutex);
+    copies.Add(search.copies());
+    state.restored.Add(search.restored());
+    return {};
+  };
+  const Status searched = RunShardPhase(
+      {"search", source.description().shards(), source.shards_at_once(), target.progress},
+      search_shard);
+  if (!searched) return searched.error();
+  return copies;
+}
 
 }  // namespace
 
-Result<bool> HoldsOnlyCopies(const Client& db, const Backup& backup, const CopySearch& search) {
-  DECREE_CHECK(std::has_single_bit(search.roots));
-  const auto root_depth = static_cast<Depth>(std::countr_zero(search.roots));
-  const auto sources =
-      GroupShards(backup, std::min(root_depth, LeastDepth(backup.manifest().shards)));
-  if (!sources) return sources.error();
-  const auto groups = static_cast<std::uint32_t>(sources->size());
-  std::atomic<bool> only_copies{true};
-  std::mutex mutex;
-  std::uint32_t done = 0;
-  search.progress({"compare", 0, groups});
-  const Status read = ForEachShard(groups, kGroupsAtOnce, [&](std::uint32_t group) -> Status {
-    if (!only_copies) return {};
-    const auto found = GroupSearch(db, backup, search, group, groups).Run((*sources)[group]);
-    if (!found) return found.error();
-    if (!*found) only_copies = false;
-    const std::lock_guard lock(mutex);
-    ++done;
-    search.progress({"compare", done, groups, done == groups});
-    return {};
-  });
-  if (!read) return read.error();
-  return only_copies.load();
+Result<RestoreState> FindRestoredCopies(const RestoreTarget& target, RestoreSource& source) {
+  std::optional<ExpiryTotals> earlier_scan;
+  for (int tries = 0; tries < kSearchTries; ++tries) {
+    const Result<ScannedRows> scanned = ScanRows(target);
+    if (!scanned) return scanned.error();
+    if (scanned->lowest_version <= VersionAt(source.description().begun_ms)) break;
+    if (earlier_scan && earlier_scan->EqualsAfter(target.CutoffMs(), scanned->totals)) break;
+    RestoreState state(target, source);
+    const Result<ExpiryTotals> copies = SearchShards(target, source, *scanned, state);
+    if (!copies) return copies.error();
+    if (copies->EqualsAfter(target.CutoffMs(), scanned->totals)) return state;
+    earlier_scan = scanned->totals;
+  }
+  return Error(Errc::kPreconditionFailed,
+               "cannot resume: the cluster holds records that were not restored from this backup; "
+               "nothing was changed");
 }
 
 }  // namespace decree::bulk

@@ -1,41 +1,48 @@
-// Finds the records of a backup in a cluster, by scanning both in key order. Blocks.
+// Finds what an interrupted restore has written. A copy is a row of the cluster with the key and
+// the value of a record of the backup. Blocks.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
-#include <functional>
 #include <optional>
+#include <string>
+#include <vector>
 
-#include "client/bulk/progress.h"
-#include "decree/backup.h"
-#include "decree/client.h"
+#include "client/backup/restore/expiry_totals.h"
+#include "client/backup/restore/restore_source.h"
+#include "client/backup/restore/restore_target.h"
 #include "kv/api/command.h"
-#include "kv/api/record_sum.h"
 
 namespace decree::bulk {
 
 // A restore skips to at least this version, so a key at or below it was written by somebody else.
 inline std::uint64_t VersionAt(std::uint64_t wall_ms) { return wall_ms * kVersionsPerMs; }
 
-// A key of the cluster with the value that it has in the backup, and a version from after it.
-struct RestoredCopy {
-  std::uint64_t expires_at_ms = 0;  // 0: never
-  RecordSum sum;
+// How far the restore of one shard of the backup is. One thread uses it at a time.
+struct ShardState {
+  std::optional<std::string> start = "";  // the first key to write; none: nothing is left
+  // For the records from there on. Empty: the shard was not searched, because it has no copy.
+  std::vector<bool> has_copy;
+  std::vector<bool> finished;  // its copy has its expiry, or it has expired and has no copy
+
+  RecordTotals lasting;  // these two are known once the shard has been opened
+  RecordTotals expiring;
+  std::uint64_t found = 0;    // records that an earlier run has restored
+  std::uint64_t expired = 0;  // before they could be written
+  RecordTotals unwritten;     // those of the expired ones that have no copy
+
+  std::uint64_t records() const { return lasting.records + expiring.records; }
 };
 
-struct CopySearch {
-  std::uint32_t roots = 0;            // of the cluster
-  std::chrono::milliseconds timeout;  // of each request
-  ProgressSink progress = IgnoreProgress;
-  // Gets each record, with its copy or null. The records of one shard of the backup come in key
-  // order, on one thread.
-  std::function<void(std::uint32_t shard, const BackupRecord&, const RestoredCopy*)> visit;
-  // A shard's visits may end with a record that has no copy, if no later one has any.
-  bool may_skip_the_rest = false;
+struct RestoreState {
+  RestoreState(const RestoreTarget& target, const RestoreSource& source)
+      : shards(source.description().shards()), restored(target.origin_ms) {}
+
+  std::vector<ShardState> shards;
+  ExpiryTotals restored;  // the restored records with a TTL, by the expiry of their copies
 };
 
-// False: the cluster holds a key that is no copy, and some records may not have been visited. The
-// memory is bounded, whatever the sizes and the numbers of shards.
-Result<bool> HoldsOnlyCopies(const Client& db, const Backup& backup, const CopySearch& search);
+// kPreconditionFailed: the cluster holds a row that is no copy. It opens the shards in order, and
+// only until all rows are explained. It needs two bits of memory for each record.
+Result<RestoreState> FindRestoredCopies(const RestoreTarget& target, RestoreSource& source);
 
 }  // namespace decree::bulk

@@ -6,7 +6,9 @@
 #include <utility>
 
 #include "client/backup/location/scratch_directory.h"
+#include "client/bulk/cluster_time.h"
 #include "client/cli/input/record_fields.h"
+#include "kv/base/duration_text.h"
 #include "kv/base/shell_word.h"
 #include "kv/base/url.h"
 
@@ -49,6 +51,14 @@ std::optional<std::string> DirectoryOfLocation(const objects::Location& location
   const std::string_view name = location.name();
   if (!name.starts_with(kFileScheme)) return std::nullopt;
   return url::PercentDecode(name.substr(kFileScheme.size()));
+}
+
+// In milliseconds since 1970.
+std::optional<std::int64_t> ParseTimeOrOffset(const std::string& text) {
+  if (!text.starts_with('-')) return input::ParseTimestamp(text);
+  const std::optional<double> ago_ms = ParseMilliseconds(std::string_view(text).substr(1));
+  if (!ago_ms) return std::nullopt;
+  return static_cast<std::int64_t>(std::max(static_cast<double>(bulk::WallMsNow()) - *ago_ms, 0.0));
 }
 
 }  // namespace
@@ -129,11 +139,12 @@ int FailAtLocation(Context& context, const BackupTarget& target, const Error& er
 
 void BackupChoice::AddAtOption(CLI::App& command) {
   const auto set = [this](const std::string& text) {
-    const std::optional<std::int64_t> unix_ms = input::ParseTimestamp(text);
+    const std::optional<std::int64_t> unix_ms = ParseTimeOrOffset(text);
     if (!unix_ms) {
       throw CLI::ValidationError("--at",
                                  "expected a time with a zone, such as 2027-01-04T10:15:00Z or "
-                                 "2027-01-04T11:15:00+01:00, found '" +
+                                 "2027-01-04T11:15:00+01:00, or a negative duration, such as -10m, "
+                                 "found '" +
                                      Excerpt(text) + "'");
     }
     at_ms = static_cast<std::uint64_t>(std::max<std::int64_t>(*unix_ms, 0));
@@ -141,8 +152,8 @@ void BackupChoice::AddAtOption(CLI::App& command) {
   command
       .add_option_function<std::string>("--at", set,
                                         "Use the location's newest backup that is not from after "
-                                        "this time, given in RFC 3339 with a zone. The default "
-                                        "is its newest backup.")
+                                        "this time: RFC 3339 with a zone, or a negative duration "
+                                        "from now, such as -10m. The default is its newest backup.")
       ->type_name("TIME");
 }
 

@@ -2,7 +2,7 @@
 #include <iostream>
 
 #include "client/backup/copy/shard_gaps.h"
-#include "client/backup/location/fetch.h"
+#include "client/backup/restore/location_source.h"
 #include "client/backup/restore/prefix_restore.h"
 #include "client/backup/restore/restore.h"
 #include "client/cli/bulk/backup_target.h"
@@ -25,6 +25,7 @@ struct RestoreArgs {
   bool overwrite = false;
   bool resume = false;
   bool accept_loss = false;
+  bool dry_run = false;
 };
 
 class RestoreCommand {
@@ -34,8 +35,8 @@ class RestoreCommand {
         args_(args),
         source_(std::move(source)),
         job_(command, args.source,
-             {.per_run = {"--accept-loss", "--at", "--scratch", "--prefix", "--hex",
-                          "--overwrite"}}) {
+             {.per_run = {"--accept-loss", "--at", "--scratch", "--prefix", "--hex", "--overwrite",
+                          "--dry-run"}}) {
     DECREE_CHECK(job_.options().empty());  // a restore has no state file to remember any in
   }
 
@@ -44,7 +45,8 @@ class RestoreCommand {
 
  private:
   std::optional<int> RefuseTarget();
-  int Write(const Backup& backup);
+  int Write(std::unique_ptr<bulk::RestoreSource> opened);
+  int ReportDryRun(const bulk::RestoreReport& run);
   int Report(const bulk::RestoreReport& run);
   std::string NextStep(const Error& error) const;
 
@@ -56,12 +58,12 @@ class RestoreCommand {
 };
 
 int RestoreCommand::FromDirectory() {
-  const auto backup = Backup::OpenPartial(source_.text);
+  auto backup = bulk::OpenDirectorySource(source_.text);
   if (!backup) {
     return context_.FailWith(ExitOf(backup.error().code()), backup.error().ToString(),
                              HintForDirectory(source_.text));
   }
-  if (const ShardGaps gaps = backup->manifest().GapsById(); !gaps.empty()) {
+  if (const ShardGaps& gaps = (*backup)->description().gaps; !gaps.empty()) {
     const std::string what = source_.text + " is a partial backup: " + bulk::DescribeGaps(gaps);
     if (!args_.accept_loss) {
       return context_.FailWith(kExitPrecondition, what,
@@ -69,31 +71,16 @@ int RestoreCommand::FromDirectory() {
     }
     context_.err << "decree: warning: " << Printable(what) << '\n';
   }
-  if (const auto refused = RefuseTarget()) return *refused;
-  time_ms_ = backup->manifest().begun_ms;
-  context_.err << "restoring the backup of " << FormatRfc3339(time_ms_) << std::endl;
-  const InterruptGuard guard;
-  return Write(*backup);
+  return Write(*std::move(backup));
 }
 
 int RestoreCommand::FromLocation() {
   int exit = kExitOk;
   const auto chosen = ChooseBackup(context_, source_, args_.choice, &exit);
   if (!chosen) return exit;
-  if (const auto refused = RefuseTarget()) return *refused;
-  time_ms_ = chosen->index.id.time_ms;
-  context_.err << "restoring the backup of " << FormatRfc3339(time_ms_) << std::endl;
-  const InterruptGuard guard;  // outlives the scratch directory, so that Ctrl-C removes it
-  const auto fetched =
-      bulk::FetchToScratch(chosen->repository, chosen->index, args_.choice.ScratchParent(),
-                           ShowPhases(context_.err, context_.err_is_terminal));
-  if (!fetched) {
-    const std::string scratch = HintForScratch(fetched.error());
-    return FailAtLocation(context_, source_, fetched.error(),
-                          scratch.empty() ? NextStep(fetched.error()) : scratch);
-  }
-  exit = Write(fetched->backup);
-  if (exit != kExitOk || args_.prefix) return exit;
+  exit = Write(
+      bulk::MakeLocationSource(chosen->repository, chosen->index, {args_.choice.ScratchParent()}));
+  if (exit != kExitOk || args_.prefix || args_.dry_run) return exit;
   const Result<std::uint64_t> cluster = FetchClusterId(context_);
   if (cluster && *cluster == chosen->index.id.cluster) return exit;
   context_.out.flush();
@@ -118,14 +105,30 @@ std::optional<int> RestoreCommand::RefuseTarget() {
                            "restore; to get back some keys, use --prefix");
 }
 
-int RestoreCommand::Write(const Backup& backup) {
+int RestoreCommand::Write(std::unique_ptr<bulk::RestoreSource> opened) {
+  if (const auto refused = RefuseTarget()) return *refused;
+  time_ms_ = opened->description().time_ms;
+  context_.err << (args_.dry_run ? "reading" : "restoring") << " the backup of "
+               << FormatRfc3339(time_ms_) << std::endl;
+  const InterruptGuard guard;  // outlives the scratch directory, so that Ctrl-C removes it
+  const std::unique_ptr<bulk::RestoreSource> backup = std::move(opened);
   const auto timeout = context_.patience();
+  // The progress bar ends its line when it is destroyed, which must precede an error.
   const auto progress = [this] { return ShowPhases(context_.err, context_.err_is_terminal); };
-  const auto done = args_.prefix
-                        ? bulk::RestorePrefix({*args_.prefix, args_.overwrite, timeout, progress()},
-                                              backup, context_.db())
-                        : bulk::Restore({args_.resume, timeout, progress()}, backup, context_.db());
+  const auto done = args_.prefix ? bulk::RestorePrefix({*args_.prefix, args_.overwrite, timeout,
+                                                        progress(), args_.dry_run},
+                                                       *backup, context_.db())
+                                 : bulk::Restore({.resume = args_.resume,
+                                                  .timeout = timeout,
+                                                  .progress = progress(),
+                                                  .dry_run = args_.dry_run},
+                                                 *backup, context_.db());
   if (done) return Report(*done);
+  if (backup->download_failed()) {
+    const std::string scratch = HintForScratch(done.error());
+    return FailAtLocation(context_, source_, done.error(),
+                          scratch.empty() ? NextStep(done.error()) : scratch);
+  }
   return context_.FailWith(ExitOf(done.error().code()), done.error().ToString(),
                            NextStep(done.error()));
 }
@@ -136,12 +139,18 @@ int RestoreCommand::Report(const bulk::RestoreReport& run) {
   }
   std::ostream& out = context_.out;
   if (context_.json_wanted()) {
-    const json::object answer{{"records", run.records}, {"expired", run.expired},
-                              {"digest", run.digest},   {"shards", run.shards},
-                              {"time", time_ms_},       {"skipped", run.skipped}};
+    json::object answer{{"records", run.records}, {"expired", run.expired},
+                        {"digest", run.digest},   {"shards", run.shards},
+                        {"time", time_ms_},       {"skipped", run.skipped}};
+    if (args_.dry_run) {
+      answer.insert({{"dry_run", true},
+                     {"overwritten", run.overwritten},
+                     {"already_restored", run.already_restored}});
+    }
     out << json::serialize(answer) << '\n';
     return kExitOk;
   }
+  if (args_.dry_run) return ReportDryRun(run);
   out << FormatCount(static_cast<double>(run.records));
   if (args_.prefix) {
     out << (run.records == 1 ? " record restored" : " records restored");
@@ -159,6 +168,23 @@ int RestoreCommand::Report(const bulk::RestoreReport& run) {
   return kExitOk;
 }
 
+int RestoreCommand::ReportDryRun(const bulk::RestoreReport& run) {
+  std::ostream& out = context_.out;
+  const std::uint64_t written = run.records - run.already_restored;
+  out << "dry run: would write " << FormatCount(static_cast<double>(written))
+      << (written == 1 ? " record" : " records") << " from the backup of "
+      << FormatRfc3339(time_ms_);
+  const auto add = [&out](const char* what, std::uint64_t records) {
+    if (records > 0) out << "; " << what << ": " << FormatCount(static_cast<double>(records));
+  };
+  add("existing keys that it would overwrite", run.overwritten);
+  add("existing keys that it would skip", run.skipped);
+  add("already restored", run.already_restored);
+  add("expired", run.expired);
+  out << '\n';
+  return kExitOk;
+}
+
 std::string RestoreCommand::NextStep(const Error& error) const {
   // A later run must not choose a newer backup.
   JobOptions pinned;
@@ -170,6 +196,7 @@ std::string RestoreCommand::NextStep(const Error& error) const {
   if (!args_.prefix && (error == Errc::kConflict || error == Errc::kPreconditionFailed)) {
     return "restore into a new cluster that no other client writes to";
   }
+  if (args_.dry_run) return "nothing was changed; fix the cause, then run the command again";
   return "fix the cause, then run `" + job_.ResumeCommandWith(pinned) + "`";
 }
 
@@ -201,8 +228,8 @@ void AddRestoreCommand(CLI::App& app, Context& context) {
   restore->add_option("DIR|URL", args->source, "Backup directory or location.")->required();
   args->choice.AddAtOption(*restore);
   args->choice.AddScratchOption(*restore,
-                                "Where a backup from a location is stored during the restore. It "
-                                "needs the backup's size. The default is $TMPDIR or /var/tmp.");
+                                "Where the shards of a backup from a location are stored, a few at "
+                                "a time. The default is $TMPDIR or /var/tmp.");
   AddOptionalText(*restore, "--prefix", args->prefix,
                   "Restore only the keys with this prefix, into a cluster that may be in use. This "
                   "keeps existing keys, deletes nothing, and is not atomic.")
@@ -210,6 +237,9 @@ void AddRestoreCommand(CLI::App& app, Context& context) {
   restore->add_flag("--overwrite", args->overwrite, "With --prefix, replace existing keys.");
   restore->add_flag("--hex", args->hex, "Read PREFIX as hex digits.");
   restore->add_flag("--resume", args->resume, "Continue an interrupted restore.");
+  restore->add_flag("--dry-run", args->dry_run,
+                    "Read the backup, and report what would be written, skipped or overwritten. "
+                    "This changes nothing.");
   restore->add_flag("--accept-loss,--partial", args->accept_loss,
                     "Restore a partial backup, which may lack acknowledged writes.");
   restore->callback([&context, restore, args] {

@@ -1,0 +1,31 @@
+// A backup at a location as the source of a restore. Only a few of its shards are on the local disk
+// at a time: at most the size of the two largest, plus an eighth of the backup. Verify checks that
+// every pack exists, and downloads the first few shards. OpenShard finds the damage of the others.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "client/backup/location/repository.h"
+#include "client/backup/restore/restore_source.h"
+
+namespace decree::bulk {
+
+struct ScratchOptions {
+  std::string parent;  // of the directory for the download, which is removed with the source
+  // Of a node that gets restored rows; empty: none is known. If it is on the file system of
+  // `parent`, the rows need space there too.
+  std::string data_directory = {};
+  double share_of_rows = 1;  // that this directory gets
+};
+
+// Does no I/O.
+std::unique_ptr<RestoreSource> MakeLocationSource(Repository repository, BackupIndex index,
+                                                  ScratchOptions scratch);
+// The backup with that BackupDescription::id. kNotFound: the location does not hold it.
+Result<std::unique_ptr<RestoreSource>> ReopenLocationSource(Repository repository,
+                                                            std::string_view id,
+                                                            ScratchOptions scratch);
+
+}  // namespace decree::bulk
