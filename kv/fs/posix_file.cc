@@ -15,6 +15,7 @@
 
 #include "kv/base/check.h"
 #include "kv/base/host_process.h"
+#include "kv/fs/backup_target_files.h"
 #include "kv/fs/error_class.h"
 #include "kv/fs/file_mode.h"
 #include "kv/fs/file_removal.h"
@@ -157,18 +158,12 @@ class PosixLock : public FileLock {
   const ForkDetector fork_;
 };
 
-Status Sync(const std::string& directory, bool* sync_failed = nullptr) {
-  const int fd = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (fd < 0) return SystemError("open", directory, errno);
-  const int error = ::fsync(fd) == 0 ? 0 : errno;
-  ::close(fd);
-  if (sync_failed != nullptr) *sync_failed = error != 0;
-  if (error != 0) return FileError(FileCall::kSync, "fsync", directory, error);
-  return {};
-}
+enum class DirectorySync : std::uint8_t { kRequired, kIfSupported };
 
 class PosixFiles : public Files {
  public:
+  explicit PosixFiles(DirectorySync directory_sync) : directory_sync_(directory_sync) {}
+
   Result<std::unique_ptr<File>> Open(const std::string& path, File::Mode mode) override {
     // Opening a FIFO would wait for a writer. A regular file only has to wait for another
     // program's lease to end.
@@ -284,13 +279,31 @@ class PosixFiles : public Files {
     DECREE_CHECK(::getrandom(&seed, sizeof seed, 0) == static_cast<ssize_t>(sizeof seed));
     return seed;
   }
+
+ private:
+  Status Sync(const std::string& directory, bool* sync_failed = nullptr) const {
+    const int fd = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0) return SystemError("open", directory, errno);
+    const int error = ::fsync(fd) == 0 ? 0 : errno;
+    ::close(fd);
+    const bool unsupported = error == EINVAL || error == ENOTSUP;
+    if (error == 0 || (unsupported && directory_sync_ == DirectorySync::kIfSupported)) return {};
+    if (sync_failed != nullptr) *sync_failed = true;
+    return FileError(FileCall::kSync, "fsync", directory, error);
+  }
+
+  const DirectorySync directory_sync_;
 };
 
 }  // namespace
 
 std::shared_ptr<Files> SystemFiles() {
-  static const auto* const files = new auto(std::make_shared<PosixFiles>());
+  static const auto* const files = new auto(std::make_shared<PosixFiles>(DirectorySync::kRequired));
   return *files;
+}
+
+std::shared_ptr<Files> BackupTargetFiles() {
+  return std::make_shared<PosixFiles>(DirectorySync::kIfSupported);
 }
 
 }  // namespace decree::store
