@@ -31,7 +31,7 @@ ALLOWED = re.compile("|".join([
     r"boost::(asio|beast)::detail::\w*service_base<.*>::id",
     r"boost::urls::grammar::detail::all_reports_",
     r"boost::urls::(grammar::)?make_error_(code|condition)\(.*\)::cat",
-    # Never constructed: BoundedXml lets only text and bare tags reach the parser.
+    # Never constructed: BareXml lets only text and bare tags reach the parser.
     r"boost::property_tree::xml_parser::xml(attr|comment|text)<.*>\(\)::s(\[abi:cxx11\])?",
     # With OpenSSL 3, they clean up nothing. Only asio::ssl::context reads them, which is not used.
     r"boost::asio::ssl::detail::openssl_init(<true>::instance_|_base::instance\(\)::init)",

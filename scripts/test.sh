@@ -68,12 +68,15 @@ check_model() {
 }
 
 install_packages() {
-  local status=0
+  local server status=0
   scripts/install-deps.sh "$@"
   [[ " $* " =~ \ --(quick|tests)\  ]] || return 0
-  scripts/install-minio.sh >/dev/null || status=$?
+  for server in minio garage; do
+    scripts/install-s3-server.sh "$server" >/dev/null || status=$?
+    [[ $status == 0 ]] || break
+  done
   [[ $status == 77 && ${CI:-} != true ]] || return $status
-  echo "SKIPPED: the cluster test 91_minio.backups_go_to_a_real_s3_server, which needs MinIO"
+  echo "SKIPPED: the cluster tests 91_minio and 91_garage, which need those servers"
 }
 
 packages() { step "packages" "2 min the first time" install_packages "$@"; }

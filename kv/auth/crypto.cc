@@ -1,6 +1,7 @@
 #include "kv/auth/crypto.h"
 
 #include <openssl/crypto.h>
+#include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 #include <openssl/kdf.h>
@@ -53,6 +54,17 @@ std::string Sha256(std::string_view bytes) {
   DECREE_CHECK(EVP_Digest(bytes.data(), bytes.size(), Out(hash), nullptr, EVP_sha256(), nullptr) ==
                1);
   return hash;
+}
+
+std::optional<std::string> Md5(std::string_view bytes) {
+  StartOpenSsl();
+  constexpr std::size_t kMd5Bytes = 16;
+  std::string hash(kMd5Bytes, '\0');
+  if (EVP_Digest(bytes.data(), bytes.size(), Out(hash), nullptr, EVP_md5(), nullptr) == 1) {
+    return hash;
+  }
+  ERR_clear_error();  // this thread's next TLS call would take the error for its own
+  return std::nullopt;
 }
 
 std::string HmacSha256(std::string_view key, std::string_view bytes) {

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -12,6 +13,8 @@ inline constexpr std::size_t kKeyBytes = 32;
 inline constexpr std::size_t kTagBytes = 16;
 
 std::string Sha256(std::string_view bytes);
+// Only for protocols that demand it. Nothing if OpenSSL lacks MD5, as it does in FIPS mode.
+std::optional<std::string> Md5(std::string_view bytes);
 std::string HmacSha256(std::string_view key, std::string_view bytes);
 std::string RandomBytes(std::size_t count);
 // HKDF with SHA-256 and no salt (RFC 5869). The result has kKeyBytes.

@@ -1,6 +1,7 @@
 #include "server/embedded/backup_schedule.h"
 
 #include <algorithm>
+#include <atomic>
 #include <utility>
 
 #include "client/backup/location/prune.h"
@@ -29,12 +30,22 @@ BackupSchedule::BackupSchedule(BackupHost& host, objects::Location location,
 
 std::chrono::milliseconds BackupSchedule::Step() {
   const Clock::time_point started = Clock::now();
+  // The store waits minutes for an outage to end. The alarm and the count must not wait as long.
+  std::atomic<bool> counted{false};
+  const auto report_failure = [this, &counted](const Error& error) {
+    const bool first = !counted.exchange(true);
+    host_.Update([&error, first](node::BackupState& state) {
+      state.error = error.ToString();
+      state.failures += first ? 1 : 0;
+    });
+  };
+  const objects::Location location = location_.WithOutageListener(report_failure);
   std::optional<bulk::Repository> repository;
   std::chrono::milliseconds wait{0};
   // The alarm comes two intervals after a backup was due, and should have a cause by then.
   const std::chrono::milliseconds slow_after = std::max(2 * every_, kMinSlowBackup);
   const Status done = host_.ReportIfSlow(location_.name(), slow_after, [&]() -> Status {
-    auto opened = bulk::Repository::Open(location_, objects::Access::kCreate);
+    auto opened = bulk::Repository::Open(location, objects::Access::kCreate);
     if (!opened) return opened.error();
     const auto next = BackUpIfDue(repository.emplace(*std::move(opened)));
     if (!next) return next.error();
@@ -42,15 +53,15 @@ std::chrono::milliseconds BackupSchedule::Step() {
     return {};
   });
   if (Interrupted()) return wait;
-  host_.Update([&done](node::BackupState& state) {
-    state.error = done ? "" : done.error().ToString();
-    state.failures += done ? 0 : 1;
-  });
   if (done) {
+    const auto clear_error = [](node::BackupState& state) { state.error.clear(); };
+    host_.Update(clear_error);
     retry_after_ = {};
     if (own_last_ && own_last_started_ >= started) PruneIfDue(*repository);
+    if (counted) host_.Update(clear_error);  // of an outage during the prune
     return wait;
   }
+  report_failure(done.error());
   host_.Log(LogLevel::kWarn,
             "the backup to " + location_.name() + " failed: " + done.error().ToString());
   retry_after_ = std::min({std::max(2 * retry_after_, kFirstBackupRetry), every_, kMaxBackupRetry});

@@ -53,6 +53,10 @@ void CheckResponse(std::string_view text) {
       objects::ExplainRefusal(response, {"id", kFuzzSecret}, "us-east-1").error.detail();
   DECREE_CHECK(IsPrintable(detail) && detail.size() < 2000);
   DECREE_CHECK(detail.find(kFuzzSecret) == detail.npos);
+  DECREE_CHECK(IsPrintable(objects::ExplainRoleRefusal(response, kFuzzSecret).error.detail()));
+  for (const auto& role : {objects::ParseRoleJson(text), objects::ParseRoleXml(text)}) {
+    DECREE_CHECK(!role || role->credentials.access_key.size() <= 2 * text.size());
+  }
   constexpr std::uint64_t kYear10001Ms = 253'433'923'200'000;
   DECREE_CHECK(objects::ParseHttpDate(text).value_or(0) < kYear10001Ms);
   if (const auto range = objects::ParseContentRange(text)) {
@@ -69,7 +73,8 @@ void RunObjects(std::string_view input) {
 void CheckObjectsSeed(std::string_view seed) {
   DECREE_CHECK(objects::Location::Parse(seed) || objects::ParseCredentialsFile(seed, "default") ||
                objects::ParseListPage(seed) || !objects::ParseErrorDocument(seed).code.empty() ||
-               objects::ParseHttpDate(seed) || objects::ParseContentRange(seed));
+               objects::ParseRoleJson(seed) || objects::ParseHttpDate(seed) ||
+               objects::ParseContentRange(seed));
 }
 
 std::vector<std::string> ObjectsSeeds() {
@@ -83,6 +88,8 @@ std::vector<std::string> ObjectsSeeds() {
            "</ListBucketResult>"),
           "<Error><Code>Bad</Code><Message>not " + std::string(kFuzzSecret) +
               "</Message><Region>eu-west-1</Region></Error>",
+          R"({"AccessKeyId":"a","SecretAccessKey":"s","Expiration":"2027-01-04T10:00:00+01:00"})",
+          "<!DOCTYPE a><s:Error a='>'><!-- b --><Code><![CDATA[<&]]></Code></s:Error>",
           "Mon, 04 Jan 2027 10:00:00 GMT",
           "bytes 2-5/9"};
 }

@@ -1,11 +1,15 @@
 #include <sys/stat.h>
 
+#include <cerrno>
 #include <chrono>
 #include <filesystem>
 #include <fstream>
+#include <thread>
 
 #include "client/backup/objects/location.h"
 #include "kv/base/interrupt.h"
+#include "kv/fs/posix_file.h"
+#include "tests/objects/failing_calls.h"
 #include "tests/objects/support.h"
 #include "tests/store/temp_dir.h"
 
@@ -109,6 +113,63 @@ TEST_F(DirectoryStoreTest, AnInterruptedPutLeavesNothing) {
   }
   EXPECT_TRUE(fs::is_empty(Path("packs")));
   EXPECT_FALSE(Interrupted());
+}
+
+TEST_F(DirectoryStoreTest, AReplacedObjectIsNeverMissingOrMixed) {
+  const std::string first(1000, 'a');
+  const std::string second(3000, 'b');
+  ASSERT_THAT(store_->Put("owner/beat", first), Succeeds());
+  std::atomic<bool> done{false};
+  const std::jthread writer([&] {
+    for (int i = 0; i < 20; ++i) {
+      EXPECT_THAT(store_->Put("owner/beat", i % 2 == 0 ? first : second), Succeeds());
+    }
+    done = true;
+  });
+  while (!done) {
+    ASSERT_THAT(store_->Get("owner/beat", 0, 4000).value(), testing::AnyOf(first, second));
+  }
+  EXPECT_EQ(store_->Get("owner/beat", 0, 4000).value(), second);
+  EXPECT_THAT(NamesOf(store_->List("owner/")), ElementsAre("owner/beat"));
+}
+
+TEST_F(DirectoryStoreTest, OnlyBackupsDoWithoutDirectorySyncs) {
+  FailingCalls faults;
+  for (const int error : {EINVAL, ENOTSUP}) {
+    faults.directory_sync_errno = error;
+    EXPECT_THAT(Open("new", Access::kCreate), Succeeds());
+    EXPECT_THAT(store_->Put("packs/a", "x"), Succeeds());
+    EXPECT_THAT(store_->Delete("packs/a"), Succeeds());
+    EXPECT_THAT(store::SystemFiles()->SyncDirectory(Path("")), FailsWith(Errc::kIo, "fsync"));
+  }
+  faults.directory_sync_errno = EIO;
+  EXPECT_THAT(store_->Put("packs/a", "x"), FailsWith(Errc::kIo, "fsync"));
+}
+
+TEST_F(DirectoryStoreTest, AFailedRenameIsRepeatedWhetherOrNotItHappened) {
+  FailingCalls faults;
+  faults.rename_errno = ENOENT;
+  for (const bool happened : {true, false}) {
+    faults.renames_anyway = happened;
+    faults.failing_renames = 1;
+    const std::string bytes = happened ? "first" : "second";
+    EXPECT_THAT(store_->Put("packs/a", bytes), Succeeds());
+    EXPECT_EQ(store_->Get("packs/a", 0, 9).value(), bytes);
+  }
+  faults.failing_renames = 100;
+  EXPECT_THAT(store_->Put("packs/a", "third"), FailsWith(Errc::kIo, "rename"));
+  EXPECT_EQ(std::distance(fs::directory_iterator(Path("packs")), {}), 1);
+}
+
+TEST_F(DirectoryStoreTest, AStaleFileHandleIsRetriedAFewTimes) {
+  FailingCalls faults;
+  faults.rename_errno = ESTALE;
+  faults.failing_renames = 3;
+  ASSERT_THAT(store_->Put("packs/a", "x"), Succeeds());
+  faults.stale_reads = 2;
+  EXPECT_EQ(store_->Get("packs/a", 0, 1).value(), "x");
+  faults.stale_reads = 100;
+  EXPECT_THAT(store_->Get("packs/a", 0, 1), FailsWith(Errc::kIo, "Stale"));
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 #include "client/backup/objects/location.h"
 
 #include <filesystem>
+#include <format>
 #include <fstream>
 
 #include "client/backup/objects/s3/credentials.h"
@@ -87,6 +88,13 @@ TEST(LocationTest, MistakesAreExplainedWithoutQuotingValues) {
            {"s3://b?endpoint=ftp://hunter2", "https://HOST"},
            {"s3://b?endpoint=host:65536", "https://HOST"},
            {"s3://b?region=hunter2/", "eu-west-1"},
+           {"s3://b?addressing=hunter2", "path or host"},
+           {"s3://b?addressing=host&endpoint=127.0.0.1:9000", "not an IP address"},
+           {"s3://b?addressing=host&endpoint=[::1]", "not an IP address"},
+           {"s3://Old_name?addressing=host", "lower-case"},
+           {"s3://b?credentials=hunter2", "must be instance"},
+           {"file:///x?credentials=instance", "'credentials' applies only to s3://"},
+           {"s3://b/x&addressing=host", "'?' before"},
            {"s3://b?secret=hunter2", "unknown parameter 'secret'"},
            {"s3://b?hunter2", "unknown parameter"},
            {"s3://b?region=a&region=hunter2", "'region' is given twice"},
@@ -99,13 +107,14 @@ TEST(LocationTest, MistakesAreExplainedWithoutQuotingValues) {
   }
 }
 
-std::string AddressOf(const char* bucket, const char* endpoint, const char* region = "") {
-  const S3Settings settings = MakeS3Settings(bucket, "p", endpoint, region).value();
+std::string AddressOf(const char* bucket, const char* endpoint, const char* region = "",
+                      const char* addressing = "") {
+  const S3Settings settings = MakeS3Settings(bucket, "p", {endpoint, region, addressing}).value();
   return (settings.endpoint.tls ? "https://" : "http://") + settings.endpoint.authority +
          settings.bucket_path;
 }
 
-TEST(S3SettingsTest, OnlyAnUndottedBucketAtAmazonIsPartOfTheHost) {
+TEST(S3SettingsTest, ByDefaultOnlyAnUndottedBucketAtAmazonIsPartOfTheHost) {
   const AwsVariables variables;
   EXPECT_EQ(AddressOf("b", ""), "https://b.s3.us-east-1.amazonaws.com");
   EXPECT_EQ(AddressOf("a.b", "", "eu-west-1"), "https://s3.eu-west-1.amazonaws.com/a.b");
@@ -114,28 +123,47 @@ TEST(S3SettingsTest, OnlyAnUndottedBucketAtAmazonIsPartOfTheHost) {
   EXPECT_EQ(AddressOf("b", "host"), "https://host/b");
   EXPECT_EQ(AddressOf("b", "https://host:443/s3/"), "https://host/s3/b");
   EXPECT_EQ(AddressOf("b", "HTTP://[::1]:9000"), "http://[::1]:9000/b");
-  EXPECT_EQ(MakeS3Settings("b", "", "[::1]", "").value().endpoint.host, "::1");
-  EXPECT_TRUE(MakeS3Settings("b", "", "", "").value().send_checksum);
-  EXPECT_FALSE(MakeS3Settings("b", "", "host", "").value().send_checksum);
+  EXPECT_EQ(MakeS3Settings("b", "", {"[::1]"}).value().endpoint.host, "::1");
+}
+
+TEST(S3SettingsTest, TheParameterChoosesTheAddressing) {
+  const AwsVariables variables;
+  EXPECT_EQ(AddressOf("b", "", "", "path"), "https://s3.us-east-1.amazonaws.com/b");
+  EXPECT_EQ(AddressOf("b", "host", "", "path"), "https://host/b");
+  EXPECT_EQ(AddressOf("a.b", "http://host:9000/", "", "host"), "http://a.b.host:9000");
+}
+
+TEST(S3SettingsTest, EachPartitionOfAmazonHasItsDomain) {
+  const AwsVariables variables;
+  for (const auto& [region, domain] :
+       std::map<std::string, std::string>{{"us-gov-west-1", "amazonaws.com"},
+                                          {"eusc-de-east-1", "amazonaws.eu"},
+                                          {"us-iso-east-1", "c2s.ic.gov"},
+                                          {"us-isob-east-1", "sc2s.sgov.gov"},
+                                          {"eu-isoe-west-1", "cloud.adc-e.uk"},
+                                          {"us-isof-south-1", "csp.hci.ic.gov"}}) {
+    EXPECT_EQ(AddressOf("b", "", region.c_str()),
+              std::format("https://b.s3.{}.{}", region, domain));
+  }
 }
 
 TEST(S3SettingsTest, ParametersComeBeforeSpecificVariablesAndThoseBeforeGeneralOnes) {
   const AwsVariables general({{"AWS_ENDPOINT_URL", "general"}, {"AWS_DEFAULT_REGION", "r1"}});
   EXPECT_EQ(AddressOf("b", ""), "https://general/b");
-  EXPECT_EQ(MakeS3Settings("b", "", "", "").value().region, "r1");
+  EXPECT_EQ(MakeS3Settings("b", "", {}).value().region, "r1");
   const AwsVariables both({{"AWS_ENDPOINT_URL", "general"},
                            {"AWS_DEFAULT_REGION", "r1"},
                            {"AWS_ENDPOINT_URL_S3", "specific"},
                            {"AWS_REGION", "r2"}});
   EXPECT_EQ(AddressOf("b", ""), "https://specific/b");
-  EXPECT_EQ(MakeS3Settings("b", "", "", "").value().region, "r2");
+  EXPECT_EQ(MakeS3Settings("b", "", {}).value().region, "r2");
   EXPECT_EQ(AddressOf("b", "given"), "https://given/b");
-  EXPECT_EQ(MakeS3Settings("b", "", "", "r3").value().region, "r3");
+  EXPECT_EQ(MakeS3Settings("b", "", {.region = "r3"}).value().region, "r3");
 }
 
 Result<Credentials> CredentialsWith(const std::map<std::string, std::string>& values) {
   const AwsVariables variables(values);
-  return LoadCredentials(MakeS3Settings("b", "", "", "").value().credentials);
+  return LoadCredentials(MakeS3Settings("b", "", {}).value().credentials);
 }
 
 TEST(CredentialsTest, VariablesComeBeforeTheFile) {

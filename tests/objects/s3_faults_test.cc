@@ -5,6 +5,7 @@
 #include "client/backup/objects/s3/s3_store.h"
 #include "kv/base/interrupt.h"
 #include "tests/net/certificates.h"
+#include "tests/objects/failing_calls.h"
 #include "tests/objects/mock_server.h"
 #include "tests/objects/support.h"
 #include "tests/store/temp_dir.h"
@@ -40,18 +41,23 @@ std::string RangeResponse(const std::string& range, std::string_view body) {
 class S3FaultsTest : public testing::Test {
  protected:
   S3FaultsTest() {
-    tuning_.first_backoff = 10us;
-    tuning_.retry_window = 1h;
+    tuning_.retries.first_backoff = 10us;
+    tuning_.retries.brief_window = 1h;
+    tuning_.retries.outage_window = 0s;
     tuning_.lookup = [](const std::string&) { return IpAddresses{"127.0.0.1"}; };
   }
 
   ObjectStore& Open(std::uint16_t port) {
     const AwsVariables none;
-    S3Settings settings = MakeS3Settings("b", "p", host_ + ":" + std::to_string(port), "").value();
+    S3Settings settings =
+        MakeS3Settings("b", "p",
+                       {.endpoint = host_ + ":" + std::to_string(port), .addressing = addressing_})
+            .value();
     settings.credentials = sources_;
     settings.ca_file = ca_file_;
-    settings.send_checksum = true;
-    store_ = OpenS3Store(settings, tuning_).value();
+    const S3Context context{std::make_shared<CredentialProvider>(settings),
+                            [this](const Error& error) { outages_.push_back(error.detail()); }};
+    store_ = OpenS3Store(settings, context, tuning_).value();
     return *store_;
   }
 
@@ -88,7 +94,9 @@ class S3FaultsTest : public testing::Test {
   Authority authority_;
   std::shared_ptr<const TlsContext> tls_;
   std::string host_ = "http://127.0.0.1";
+  std::string addressing_;
   std::string ca_file_;
+  std::vector<std::string> outages_;
   CredentialSources sources_{{kAccessKey, kSecretKey, kToken}};
   S3Tuning tuning_;
   std::atomic<std::size_t> count_{0};
@@ -113,9 +121,99 @@ TEST_F(S3FaultsTest, RetriesEnd) {
   const test::ReservedPort closed;
   EXPECT_THAT(Open(closed.number()).List("index/"),
               FailsWith(Errc::kUnavailable, closed.address() + ": Connection refused"));
-  tuning_.retry_window = 0s;
+  tuning_.retries.brief_window = 0s;
   EXPECT_FALSE(Answer({Response(500)}).Get("packs/a", 0, 1));
   EXPECT_EQ(count_, 2U);
+}
+
+TEST_F(S3FaultsTest, TheCodesThatAmazonsSdksRetryAreRetriedAtAnyStatus) {
+  for (const auto& [status, code] : std::map<int, std::string>{
+           {400, "BadDigest"}, {403, "ThrottlingException"}, {409, "PriorRequestNotComplete"}}) {
+    EXPECT_THAT(Answer({Response(status, ErrorXml(code)), Response(200)}).Put("a", "x"),
+                Succeeds());
+  }
+}
+
+TEST_F(S3FaultsTest, AnOutageIsOutlastedOnlyAfterAFirstAnswer) {
+  tuning_.retries.max_backoff = 100us;
+  tuning_.retries.outage_window = 1h;
+  std::atomic<int> failures{30};
+  ObjectStore& store = ServeAll([&failures](MockPeer& peer) {
+    const int left = failures--;
+    if (left > 0 && left % 3 == 0) return peer.Close();
+    peer.Send(left > 0 ? Response(503) : Response(404, ErrorXml("NoSuchKey")));
+  });
+  EXPECT_THAT(store.Get("a", 0, 1), FailsWith(Errc::kUnavailable, "cannot read"));
+  EXPECT_THAT(outages_, testing::IsEmpty());
+  for (const int count : {0, 30}) {
+    failures = count;
+    EXPECT_THAT(store.Get("a", 0, 1), FailsWith(Errc::kNotFound, "NoSuchKey"));
+  }
+  EXPECT_THAT(outages_, testing::Contains("cannot read s3://b/p/a: HTTP 503"));
+}
+
+TEST_F(S3FaultsTest, AfterAnOutageThatWasTooLongTheNextCallFailsQuickly) {
+  tuning_.retries.outage_window = 1h;
+  ObjectStore& store = Answer({Response(503, "", "Retry-After: 7200\r\n"), Response(503)});
+  EXPECT_THAT(store.Put("a", "x"), FailsWith(Errc::kUnavailable, "503"));
+  EXPECT_EQ(count_, 1U);
+  EXPECT_THAT(store.Delete("a"), FailsWith(Errc::kUnavailable, "503"));
+  EXPECT_EQ(count_, 8U);
+}
+
+TEST_F(S3FaultsTest, RetryAfterDelaysTheNextAttempt) {
+  ObjectStore& store = Answer({Response(503, "", "Retry-After: 1800\r\n"), Response(200, "x")});
+  int checks = 0;
+  const StopCondition stop = [&] { return count_ > 0 && ++checks > 10; };
+  const StopScope scope(&stop);
+  EXPECT_THAT(store.Get("a", 0, 1), FailsWith(Errc::kCancelled, ""));
+  EXPECT_EQ(count_, 1U);
+}
+
+TEST_F(S3FaultsTest, AStoreThatRefusesPathsIsReachedByHostName) {
+  const auto list = [this] {
+    return ServeAll([](MockPeer& peer) {
+             const bool by_host = peer.Has("GET /?") && peer.Has("\r\nhost: b.store.test:");
+             peer.Send(by_host ? Response(200, ListXml({"p/index/a"}))
+                               : Response(403, ErrorXml("SecondLevelDomainForbidden")));
+           })
+        .List("index/");
+  };
+  host_ = "http://store.test";
+  EXPECT_THAT(list(), FailsWith(Errc::kUnauthorized, "add addressing=host"));
+  addressing_ = "host";
+  EXPECT_THAT(NamesOf(list()), testing::ElementsAre("index/a"));
+}
+
+TEST_F(S3FaultsTest, LargeWritesHaveAChecksumOnceTheStoreDemandsIt) {
+  const std::string large(1 << 20, 'x');
+  std::atomic<bool> locked{false};
+  ObjectStore& store = Serve([&](MockPeer& peer) {
+    peer.ReadBody();
+    ++count_;
+    const bool expected = peer.Has("content-md5: ") == locked;
+    peer.Send(expected ? Response(200) : Response(400, ErrorXml("InvalidRequest")));
+  });
+  EXPECT_THAT(store.Put("a", large), Succeeds());
+  locked = true;
+  EXPECT_THAT(store.Put("b", large), Succeeds());
+  EXPECT_THAT(store.Put("c", large), Succeeds());
+  EXPECT_EQ(count_, 4U);
+  EXPECT_THAT(Answer({Response(403)}).Put("d", large), FailsWith(Errc::kUnauthorized, "403"));
+  EXPECT_EQ(count_, 2U);
+}
+
+TEST_F(S3FaultsTest, WithoutMd5AWriteHasTheSha256Header) {
+  FailingCalls faults;
+  faults.lacks_md5 = true;
+  ObjectStore& store = Serve([](MockPeer& peer) {
+    const bool intact =
+        peer.ReadBody() == "abc" && !peer.Has("content-md5") &&
+        peer.Has("x-amz-sdk-checksum-algorithm: SHA256\r\n") &&
+        peer.Has("x-amz-checksum-sha256: ungWv48Bz+pBQUDeXa4iI7ADYaOWF3qctBD/YfIAFa0=\r\n");
+    peer.Send(Response(intact ? 200 : 400));
+  });
+  EXPECT_THAT(store.Put("a", "abc"), Succeeds());
 }
 
 TEST_F(S3FaultsTest, LastingRefusalsAreExplainedAndNotRetried) {
@@ -130,6 +228,7 @@ TEST_F(S3FaultsTest, LastingRefusalsAreExplainedAndNotRetried) {
            {Response(403, ErrorXml("AccessDenied")), Errc::kUnauthorized, "403 AccessDenied"},
            {Response(400, ErrorXml("ExpiredToken")), Errc::kUnauthorized, "Renew"},
            {Response(403, ErrorXml("RequestTimeTooSkewed")), Errc::kUnavailable, "clocks"},
+           {Response(501, ErrorXml("NotImplemented")), Errc::kUnavailable, "NotImplemented"},
            {Response(507), Errc::kNoSpace, "507"},
            {Response(403, ErrorXml("QuotaExceeded")), Errc::kNoSpace, "QuotaExceeded"},
            {Response(500, ErrorXml("XMinioStorageFull")), Errc::kNoSpace, "XMinioStorageFull"},
@@ -301,14 +400,14 @@ TEST_F(S3FaultsTest, AnAnswerBeforeTheBodyIsReadCountsOnlyAsARefusal) {
 }
 
 TEST_F(S3FaultsTest, AClosedKeptConnectionIsReplacedWithoutBackoff) {
-  tuning_.first_backoff = 1h;
+  tuning_.retries.first_backoff = 1h;
   ObjectStore& store = Answer({RangeResponse("0-0/1", "x")}, /*close=*/true);
   for (int i = 0; i < 3; ++i) EXPECT_EQ(store.Get("a", 0, 1).value(), "x");
   EXPECT_EQ(server_->connections(), 3);
 }
 
 TEST_F(S3FaultsTest, ASilentOrDrippingStoreTimesOut) {
-  tuning_.retry_window = 0s;
+  tuning_.retries.brief_window = 0s;
   tuning_.timeouts = {.idle = 10ms, .grace = 1h};
   EXPECT_THAT(Serve([](MockPeer& peer) { peer.AwaitClose(); }).Get("a", 0, 1),
               FailsWith(Errc::kUnavailable, "no progress"));
@@ -322,7 +421,7 @@ TEST_F(S3FaultsTest, ASilentOrDrippingStoreTimesOut) {
 
 // Each wait would last an hour.
 TEST_F(S3FaultsTest, EveryWaitCanBeInterrupted) {
-  tuning_.first_backoff = 1h;
+  tuning_.retries.first_backoff = 1h;
   tuning_.timeouts = {.connect = 1h, .idle = 1h, .grace = 1h};
   const auto expect_cancelled = [](ObjectStore& store, const std::function<bool()>& reached) {
     int later_checks = 0;
@@ -362,9 +461,8 @@ TEST_F(S3FaultsTest, TlsSendsAndChecksTheHostName) {
 
 TEST_F(S3FaultsTest, ThreadsShareAStore) {
   ObjectStore& store = Serve([](MockPeer& peer) {
-    const bool intact =
-        peer.ReadBody() == "abc" && peer.Has("x-amz-sdk-checksum-algorithm: SHA256\r\n") &&
-        peer.Has("x-amz-checksum-sha256: ungWv48Bz+pBQUDeXa4iI7ADYaOWF3qctBD/YfIAFa0=\r\n");
+    const bool intact = peer.ReadBody() == "abc" && !peer.Has("checksum") &&
+                        peer.Has("content-md5: kAFQmDzST7DWlj99KOF/cg==\r\n");
     peer.Send(Response(intact ? 200 : 400));
   });
   std::vector<std::jthread> threads(4);

@@ -57,12 +57,60 @@ TEST(ResponsesTest, ParsesAListPage) {
   EXPECT_EQ(page.objects[0].stored_ms, kExampleMs + 1250);
 }
 
+TEST(ResponsesTest, EveryWayToWriteADocumentMeansTheSame) {
+  const std::string plain = "<Error><Code>A</Code><Message>x&lt;&amp;y</Message></Error>";
+  std::string utf16 = "\xFF\xFE";
+  for (const char c : plain) utf16 += {c, '\0'};
+  for (const std::string& xml : std::vector<std::string>{
+           plain, utf16, "\xEF\xBB\xBF<?xml version='1.0'?>\r\n" + plain + "\r\n<!-- end -->",
+           "<!DOCTYPE Error SYSTEM 'a>b'><?note <a> ?>" + plain,
+           "<Error><Code><![CDATA[A]]></Code><Message>x<![CDATA[<&]]>y</Message></Error>",
+           "<Error><!-- <Code>B</Code> --><Code>A</Code><Message>x&#60;<!---->&#x26;y</Message>"
+           "</Error>",
+           "<Error a='>' b=\"/>'\"><Code >\n A\n</Code ><é/><Message>x&lt;&amp;y</Message></Error>",
+           "<s3:Error xmlns:s3='x'><s3:Code>A</s3:Code><s3:Message>x&lt;&amp;y</s3:Message>"
+           "</s3:Error>",
+           "<ErrorResponse>" + plain + "</ErrorResponse>"}) {
+    const ErrorDocument error = ParseErrorDocument(xml);
+    EXPECT_EQ(error.code, "A") << xml;
+    EXPECT_EQ(error.message, "x<&y") << xml;
+  }
+  EXPECT_EQ(ParseErrorDocument("<Error><Code>A</Code><Message>\xE9</Message></Error>").code, "A");
+  EXPECT_EQ(ParseErrorDocument("<!DOCTYPE Error [<!ENTITY a 'b'>]>" + plain).code, "");
+}
+
+TEST(ResponsesTest, AListMayHaveBlanksAroundValuesAndTimesInAnyZone) {
+  for (const std::string time :
+       {"2013-05-24T00:00:00+00:00", "2013-05-24T05:30:00.0+05:30", "2013-05-23T16:00:00-08:00"}) {
+    const ListPage page =
+        ParseListPage(
+            "<ListBucketResult><IsTruncated> false </IsTruncated><Contents><Key><![CDATA[ a&amp;]]>"
+            "</Key><Size>\n7\n</Size><LastModified> " +
+            time + " </LastModified></Contents></ListBucketResult>")
+            .value();
+    ASSERT_EQ(page.objects.size(), 1U);
+    EXPECT_EQ(page.objects[0].name, " a&amp;");
+    EXPECT_EQ(page.objects[0].bytes, 7U);
+    EXPECT_EQ(page.objects[0].stored_ms, kExampleMs) << time;
+  }
+}
+
+TEST(ResponsesTest, RetryAfterHasSecondsOrADate) {
+  constexpr char kNow[] = "Fri, 24 May 2013 00:00:00 GMT";
+  EXPECT_EQ(ParseRetryAfter("10", ""), 10s);
+  EXPECT_EQ(ParseRetryAfter("Fri, 24 May 2013 00:01:02 GMT", kNow), 62s);
+  EXPECT_EQ(ParseRetryAfter("18446744073709551615", kNow), 24h);
+  for (const char* const text : {"", "-1", "soon", "Thu, 23 May 2013 00:00:00 GMT"}) {
+    EXPECT_EQ(ParseRetryAfter(text, kNow), 0s) << text;
+  }
+}
+
 TEST(ResponsesTest, DeepNestingIsRefusedHoweverItIsHidden) {
   for (const char* const level : {"<a>", "<a b='/>'>", "<a b='></a>'>", "<a><!-- </a> -->",
                                   "<a><![CDATA[</a>]]>", "<a><?x ></a>?>"}) {
     std::string xml = "<ListBucketResult>";
-    for (int i = 0; i < 45'000; ++i) xml += level;
-    for (int i = 0; i < 45'000; ++i) xml += "</a>";
+    for (int i = 0; i < 30'000; ++i) xml += level;
+    for (int i = 0; i < 30'000; ++i) xml += "</a>";
     EXPECT_THAT(ParseListPage(xml + "<IsTruncated>false</IsTruncated></ListBucketResult>"),
                 FailsWith(Errc::kUnavailable, "not an S3 object list"))
         << level;

@@ -110,7 +110,7 @@ SYSTEM_INCLUDES = [
     (r"boost/url.*", {"base"}),
     (r"boost/json.*",
      {"json", "node", "net", "client", "bulk", "backup", "backup_directory", "cli", "main",
-      "rebalance_main", "tests", "bench"}),
+      "objects", "rebalance_main", "tests", "bench"}),
     (r"(spdlog|fmt|CLI|toml\+\+)/.*", {"main", "cli", "rebalance_main", "tests", "bench"}),
     (r"(fstream|filesystem|unistd\.h|fcntl\.h|sys/.*|csignal|signal\.h)",
      EDGE_LAYERS | {"rebalance_main"}),

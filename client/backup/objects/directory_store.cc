@@ -9,10 +9,11 @@
 #include <system_error>
 #include <utility>
 
+#include "client/backup/objects/pause.h"
 #include "kv/base/hex.h"
 #include "kv/base/interrupt.h"
 #include "kv/base/process_exit.h"
-#include "kv/fs/posix_file.h"
+#include "kv/fs/backup_target_files.h"
 
 namespace decree::objects {
 namespace {
@@ -23,6 +24,23 @@ constexpr std::string_view kTemporaryPrefix = ".decree-tmp-";
 constexpr std::uint64_t kAbandonedAfterMs = std::uint64_t{24} * 3600 * 1000;
 constexpr std::size_t kBytesBetweenStopChecks = std::size_t{1} << 20;
 constexpr mode_t kOwnerOnly = 0700;
+constexpr int kStaleHandleAttempts = 5;
+constexpr Duration kFirstStaleHandlePause = 20ms;
+
+// NFS reports ESTALE for a file or directory that another machine has replaced. Looking the path up
+// again finds the new one, so `call` has to start from the path. An Error keeps only errno's text.
+template <class Call>
+auto RepeatWhileStale(const Call& call) -> decltype(call()) {
+  const std::string stale = std::generic_category().message(ESTALE);
+  Duration pause = kFirstStaleHandlePause;
+  for (int attempt = 1;; ++attempt, pause *= 2) {
+    auto result = call();
+    if (result || attempt == kStaleHandleAttempts || !result.error().detail().ends_with(stale)) {
+      return result;
+    }
+    if (const Status slept = SleepUnlessInterrupted(pause); !slept) return slept.error();
+  }
+}
 
 std::uint64_t ModifiedMs(const struct stat& info) {
   if (info.st_mtim.tv_sec < 0) return 0;
@@ -78,20 +96,42 @@ class DirectoryStore final : public ObjectStore {
   DirectoryStore(std::string root, bool exists) : root_(std::move(root)), existed_(exists) {}
 
   Status Put(const std::string& name, std::string_view bytes) override {
+    return RepeatWhileStale([&] { return TryPut(name, bytes); });
+  }
+  Result<std::string> Get(const std::string& name, std::uint64_t offset,
+                          std::size_t length) override {
+    return RepeatWhileStale([&] { return TryGet(name, offset, length); });
+  }
+  Result<std::vector<ObjectInfo>> List(const std::string& prefix) override {
+    return RepeatWhileStale([&] { return TryList(prefix); });
+  }
+  Status Delete(const std::string& name) override {
+    return RepeatWhileStale([&] { return TryDelete(name); });
+  }
+  Result<std::uint64_t> NowMs() override {
+    return RepeatWhileStale([&] { return TryNowMs(); });
+  }
+
+ private:
+  // NFS can report a failure for a rename that has happened (rename(2)). A file of that name proves
+  // nothing, because it may be the one that was to be replaced. So the object is written again.
+  Status TryPut(const std::string& name, std::string_view bytes) const {
     if (Status begun = Begin(name); !begun) return begun;
     if (Status made = MakeFolders(name); !made) return made;
     const std::string path = PathOf(name);
     const std::string folder = store::DirectoryOf(path);
-    const std::string temporary = TemporaryIn(folder);
-    Status written = WriteFile(temporary, bytes);
-    if (written) written = files_->Rename(temporary, path);
-    if (written) return files_->SyncDirectory(folder);
-    ::unlink(temporary.c_str());
-    return written;
+    for (bool repeated = false;; repeated = true) {
+      const std::string temporary = TemporaryIn(folder);
+      const Status written = WriteFile(temporary, bytes);
+      Status renamed = written ? files_->Rename(temporary, path) : written;
+      if (renamed) return files_->SyncDirectory(folder);
+      ::unlink(temporary.c_str());
+      if (!written || repeated) return renamed;
+    }
   }
 
-  Result<std::string> Get(const std::string& name, std::uint64_t offset,
-                          std::size_t length) override {
+  Result<std::string> TryGet(const std::string& name, std::uint64_t offset,
+                             std::size_t length) const {
     if (const Status begun = Begin(name); !begun) return begun.error();
     const std::string path = PathOf(name);
     // Without O_NONBLOCK, opening a FIFO waits for a writer.
@@ -106,7 +146,7 @@ class DirectoryStore final : public ObjectStore {
     return bytes;
   }
 
-  Result<std::vector<ObjectInfo>> List(const std::string& prefix) override {
+  Result<std::vector<ObjectInfo>> TryList(const std::string& prefix) const {
     const std::string folder = prefix.substr(0, prefix.rfind('/') + 1);
     if (const Status begun = Begin(folder); !begun) return begun.error();
     std::vector<ObjectInfo> objects;
@@ -124,7 +164,7 @@ class DirectoryStore final : public ObjectStore {
     return objects;
   }
 
-  Status Delete(const std::string& name) override {
+  Status TryDelete(const std::string& name) const {
     if (Status begun = Begin(name); !begun) return begun;
     const std::string path = PathOf(name);
     if (::unlink(path.c_str()) != 0 && errno != ENOENT) return SystemError("remove", path, errno);
@@ -134,7 +174,7 @@ class DirectoryStore final : public ObjectStore {
   }
 
   // A file server sets modification times by its own clock, so a new file shows that clock.
-  Result<std::uint64_t> NowMs() override {
+  Result<std::uint64_t> TryNowMs() const {
     if (Interrupted()) return GivenUp();
     if (const Status present = CheckDirectory(root_); !present) return present.error();
     const std::string probe = TemporaryIn(root_);
@@ -149,7 +189,6 @@ class DirectoryStore final : public ObjectStore {
     return ModifiedMs(info);
   }
 
- private:
   std::string PathOf(const std::string& name) const { return root_ + "/" + name; }
 
   std::string TemporaryIn(const std::string& folder) const {
@@ -218,14 +257,12 @@ class DirectoryStore final : public ObjectStore {
     }
   }
 
-  const std::shared_ptr<store::Files> files_ = store::SystemFiles();
+  const std::shared_ptr<store::Files> files_ = store::BackupTargetFiles();
   const std::string root_;
   const bool existed_;  // when the store was opened
 };
 
-}  // namespace
-
-Result<std::shared_ptr<ObjectStore>> OpenDirectoryStore(const std::string& root, Access access) {
+Result<std::shared_ptr<ObjectStore>> TryOpenDirectory(const std::string& root, Access access) {
   if (IsAbsent(root)) {
     if (const Status parent = CheckDirectory(store::DirectoryOf(root)); !parent)
       return parent.error();
@@ -236,10 +273,16 @@ Result<std::shared_ptr<ObjectStore>> OpenDirectoryStore(const std::string& root,
   }
   if (const Status present = CheckDirectory(root); !present) return present.error();
   if (access == Access::kCreate) {
-    if (const Status synced = store::SystemFiles()->SyncNameOf(root); !synced)
+    if (const Status synced = store::BackupTargetFiles()->SyncNameOf(root); !synced)
       return synced.error();
   }
   return std::make_shared<DirectoryStore>(root, /*exists=*/true);
+}
+
+}  // namespace
+
+Result<std::shared_ptr<ObjectStore>> OpenDirectoryStore(const std::string& root, Access access) {
+  return RepeatWhileStale([&] { return TryOpenDirectory(root, access); });
 }
 
 }  // namespace decree::objects

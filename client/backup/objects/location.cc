@@ -1,6 +1,7 @@
 #include "client/backup/objects/location.h"
 
 #include <algorithm>
+#include <array>
 #include <boost/algorithm/string/predicate.hpp>
 #include <filesystem>
 #include <fstream>
@@ -17,11 +18,21 @@
 namespace decree::objects {
 namespace {
 
-struct UrlParameters {
-  std::string endpoint;
-  std::string region;
+struct UrlParameters : S3Parameters {
   std::string key_file;
 };
+
+struct KnownParameter {
+  std::string_view name;
+  std::string UrlParameters::* field;
+};
+constexpr std::array<KnownParameter, 5> kKnownParameters{{
+    {"endpoint", &UrlParameters::endpoint},
+    {"region", &UrlParameters::region},
+    {"addressing", &UrlParameters::addressing},
+    {"credentials", &UrlParameters::credentials},
+    {"key_file", &UrlParameters::key_file},
+}};
 
 Error BadLocation(const std::string& detail) {
   return {Errc::kInvalidArgument, "invalid backup location: " + detail};
@@ -43,23 +54,22 @@ Result<UrlParameters> ParseUrlParameters(std::string_view query) {
   UrlParameters parameters;
   for (const auto& [text, name, value] : url::SplitQuery(query)) {
     if (text.empty()) continue;
-    std::string* const field = name == "endpoint"   ? &parameters.endpoint
-                               : name == "region"   ? &parameters.region
-                               : name == "key_file" ? &parameters.key_file
-                                                    : nullptr;
+    const auto* const known = std::ranges::find(kKnownParameters, name, &KnownParameter::name);
     const std::string what = "parameter '" + std::string(name) + "'";
-    if (field == nullptr) {
+    if (known == kKnownParameters.end()) {
       // Text without a '=' may be a value whose name was forgotten.
       const bool is_name = text != name && IsPlainName(name, "-_", kMaxQuotedName);
-      return BadLocation("unknown " + (is_name ? what : "parameter") +
-                         ". The parameters are endpoint, region and key_file");
+      return BadLocation(
+          "unknown " + (is_name ? what : "parameter") +
+          ". The parameters are endpoint, region, addressing, credentials and key_file");
     }
-    if (!field->empty()) return BadLocation("the " + what + " is given twice");
+    std::string& field = parameters.*known->field;
+    if (!field.empty()) return BadLocation("the " + what + " is given twice");
     // An unset shell variable must not turn encryption off, or send the backup to Amazon.
     if (value.empty()) return BadLocation("the " + what + " has no value");
     Result<std::string> decoded = DecodeComponent(value, "the " + what);
     if (!decoded) return decoded.error();
-    *field = *std::move(decoded);
+    field = *std::move(decoded);
   }
   return parameters;
 }
@@ -86,8 +96,9 @@ Status CheckFileUrl(const url::Parts& parts, const UrlParameters& parameters) {
   if (parts.path.find_first_not_of('/') == parts.path.npos) {
     return BadLocation("file:// needs a directory. Write file:///PATH");
   }
-  if (!parameters.endpoint.empty() || !parameters.region.empty()) {
-    return BadLocation("the parameters 'endpoint' and 'region' apply only to s3://");
+  for (const auto& [name, field] : kKnownParameters) {
+    if (field == &UrlParameters::key_file || (parameters.*field).empty()) continue;
+    return BadLocation("the parameter '" + std::string(name) + "' applies only to s3://");
   }
   return {};
 }
@@ -103,6 +114,7 @@ struct Location::Parts {
   std::string key_file;
   std::string directory;  // of file://
   std::optional<S3Settings> s3;
+  S3Context s3_context;
 };
 
 Result<Location> Location::Parse(std::string_view url) {
@@ -120,8 +132,10 @@ Result<Location> Location::Parse(std::string_view url) {
         "instead");
   }
   // A parameter after the wrong delimiter would leave the objects unencrypted.
-  for (const char* const stray : {"&endpoint=", "&region=", "&key_file="}) {
-    if (split.path.find(stray) != rest.npos) return BadLocation("write '?' before the parameters");
+  for (const KnownParameter& known : kKnownParameters) {
+    if (split.path.contains("&" + std::string(known.name) + "=")) {
+      return BadLocation("write '?' before the parameters");
+    }
   }
   if (split.query.find('?') != rest.npos) return BadLocation("write '&' between the parameters");
   const Result<UrlParameters> parameters = ParseUrlParameters(split.query);
@@ -135,10 +149,11 @@ Result<Location> Location::Parse(std::string_view url) {
   Parts parts{.name = "file://", .key_file = *key_file};
   if (is_s3) {
     if (split.authority.empty()) return BadLocation("no bucket. Write s3://BUCKET/PATH");
-    Result<S3Settings> settings = MakeS3Settings(split.authority, path.substr(path.empty() ? 0 : 1),
-                                                 parameters->endpoint, parameters->region);
+    Result<S3Settings> settings =
+        MakeS3Settings(split.authority, path.substr(path.empty() ? 0 : 1), *parameters);
     if (!settings) return BadLocation(settings.error().detail());
     parts.name = "s3://" + settings->bucket;
+    parts.s3_context.credentials = std::make_shared<CredentialProvider>(*settings);
     parts.s3 = *std::move(settings);
   } else {
     if (const Status valid = CheckFileUrl({split.authority, path}, *parameters); !valid) {
@@ -175,8 +190,14 @@ Result<std::string> Location::ReadKey() const {
   return key;
 }
 
+Location Location::WithOutageListener(OutageListener listener) const {
+  Parts parts = *parts_;
+  parts.s3_context.on_outage = std::move(listener);
+  return Location(std::make_shared<const Parts>(std::move(parts)));
+}
+
 Result<std::shared_ptr<ObjectStore>> Location::Open(Access access) const {
-  if (parts_->s3) return OpenS3Store(*parts_->s3);
+  if (parts_->s3) return OpenS3Store(*parts_->s3, parts_->s3_context);
   return OpenDirectoryStore(parts_->directory, access);
 }
 

@@ -1,5 +1,5 @@
 // Where backups are kept: s3://BUCKET/PATH or file:///PATH, with the optional parameters
-// `endpoint`, `region` and `key_file`.
+// `endpoint`, `region`, `addressing`, `credentials` and `key_file` (docs/object-stores.md).
 #pragma once
 
 #include <cstdint>
@@ -39,7 +39,11 @@ class Location {
   // The content of the key file, or nothing without one. kInvalidArgument: it holds no key.
   Result<std::string> ReadKey() const;
 
-  // Reads the credentials file again. A directory that is missing is an empty store if its parent
+  // The same location, whose stores report their outages to `listener`.
+  Location WithOutageListener(OutageListener listener) const;
+
+  // Reads the credentials file again, and sends no request. The stores of a location and of its
+  // copies share a role's credentials. A directory that is missing is an empty store if its parent
   // exists, and otherwise kUnavailable, as is a missing bucket.
   Result<std::shared_ptr<ObjectStore>> Open(Access access) const;
 

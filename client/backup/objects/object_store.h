@@ -1,8 +1,9 @@
-// A flat set of named, immutable objects: a path in an S3 bucket, or a directory.
+// A flat set of named objects: a path in an S3 bucket, or a directory.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,8 +18,13 @@ struct ObjectInfo {
   std::uint64_t stored_ms = 0;  // since 1970, by the store's clock
 };
 
+// Receives the cause of each failed request while a call waits for the end of an outage. It runs on
+// the thread of that call, so several threads may run it at once.
+using OutageListener = std::function<void(const Error&)>;
+
 // Thread-safe. Every call blocks, repeats what may succeed on another try, and ends with kCancelled
-// soon after Interrupted() (kv/base/interrupt.h) becomes true on its thread.
+// soon after Interrupted() (kv/base/interrupt.h) becomes true on its thread. The retries are brief
+// until one call has succeeded. After that, a call may wait for minutes for an outage to end.
 //
 // kUnavailable: the store or its bucket cannot be reached. kUnauthorized: it refuses the
 // credentials. kNoSpace: it is full. Errors name the object and the cause, and never a secret.
@@ -27,6 +33,11 @@ class ObjectStore {
   virtual ~ObjectStore() = default;
 
   // After success the object is durable and is listed. It is never seen in part.
+  //
+  // An object of that name is replaced atomically: the name is never missing, and one Get reads
+  // from one version. Two Gets, or a List and a Get, may see different versions. Of concurrent
+  // Puts, any may win. A request that timed out can still take effect later, even after another
+  // Put.
   virtual Status Put(const std::string& name, std::string_view bytes) = 0;
   // Fewer than `length` bytes only if the object ends before. kNotFound: there is no such object.
   virtual Result<std::string> Get(const std::string& name, std::uint64_t offset,

@@ -17,12 +17,6 @@ constexpr std::size_t kMaxCredentialsFileBytes = std::size_t{1} << 20;
 
 Error NoCredentials(std::string detail) { return {Errc::kUnauthorized, std::move(detail)}; }
 
-std::string_view WithoutBlanks(std::string_view text) {
-  constexpr std::string_view kBlanks = " \t\r\n";
-  text.remove_prefix(std::min(text.find_first_not_of(kBlanks), text.size()));
-  return text.substr(0, text.find_last_not_of(kBlanks) + 1);
-}
-
 // Inside a word, '#' and ';' are part of a value.
 std::string_view WithoutComment(std::string_view line) {
   for (std::size_t at = 0; at < line.size(); ++at) {
@@ -44,6 +38,8 @@ void ApplyCredentialLine(std::string_view line, Credentials& credentials) {
   if (is("aws_session_token")) credentials.session_token = value;
 }
 
+}  // namespace
+
 // A variable that was filled from a file often ends in a newline.
 Result<Credentials> CheckedCredentials(const Credentials& given, const std::string& missing_key,
                                        const std::string& missing_secret) {
@@ -61,8 +57,6 @@ Result<Credentials> CheckedCredentials(const Credentials& given, const std::stri
   }
   return credentials;
 }
-
-}  // namespace
 
 Result<Credentials> ParseCredentialsFile(std::string_view bytes, const std::string& profile) {
   const Result<std::string> text = text::DecodeText(bytes);
@@ -97,7 +91,8 @@ Result<Credentials> LoadCredentials(const CredentialSources& sources) {
     return NoCredentials(
         "no S3 credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or "
         "AWS_SHARED_CREDENTIALS_FILE" +
-        (sources.file.empty() ? "" : " (" + sources.file + ": " + why + ")"));
+        (sources.file.empty() ? "" : " (" + sources.file + ": " + why + ")") +
+        ". To use the role of an EC2 instance, add credentials=instance to the URL");
   }
   const Result<std::string> bytes =
       store::ReadWholeFile(*store::SystemFiles(), sources.file, kMaxCredentialsFileBytes);

@@ -1,5 +1,5 @@
-// Finds the credentials in the AWS_ variables or in the shared credentials file. No metadata
-// service is asked. Errors are kUnauthorized, and quote no value.
+// Finds stored keys, in the AWS_ variables or in the shared credentials file. Errors are
+// kUnauthorized, and quote no value.
 #pragma once
 
 #include <string>
@@ -11,7 +11,12 @@ namespace decree::objects {
 
 Result<Credentials> LoadCredentials(const CredentialSources& sources);
 
-// `bytes` is a shared credentials file. The access key and the token are fit for an HTTP header.
+// `bytes` is a shared credentials file.
 Result<Credentials> ParseCredentialsFile(std::string_view bytes, const std::string& profile);
+
+// Trims them, and checks that the access key and the token are fit for an HTTP header. The other
+// arguments are the details of the errors for a missing key.
+Result<Credentials> CheckedCredentials(const Credentials& given, const std::string& missing_key,
+                                       const std::string& missing_secret);
 
 }  // namespace decree::objects

@@ -1,6 +1,6 @@
 #include "client/backup/objects/s3/http_client.h"
 
-#include <algorithm>
+#include <array>
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
@@ -8,10 +8,11 @@
 #include <boost/beast/http/parser.hpp>
 #include <boost/beast/http/string_body.hpp>
 #include <chrono>
+#include <filesystem>
 #include <optional>
-#include <thread>
 #include <utility>
 
+#include "client/backup/objects/pause.h"
 #include "kv/auth/wire.h"
 #include "kv/base/interrupt.h"
 #include "kv/base/process_exit.h"
@@ -26,12 +27,19 @@ namespace asio = boost::asio;
 namespace http = boost::beast::http;
 using ResponseParser = http::response_parser<http::string_body>;
 
-constexpr Duration kStopCheckInterval = 20ms;
 // Amazon closes an idle connection after about 20 s, and a firewall may drop it without a word.
 constexpr Duration kMaxIdleAge = 15s;
 constexpr std::size_t kMaxIdleConnections = 8;
 constexpr std::size_t kReadBufferBytes = std::size_t{256} << 10;
 constexpr std::uint32_t kMaxHeaderBytes = std::uint32_t{64} << 10;
+
+// A bundled OpenSSL knows only the paths of the machine that built it.
+constexpr std::array kSystemCaFiles = {
+    "/etc/ssl/certs/ca-certificates.crt",                 // Debian, Alpine, Arch
+    "/etc/pki/tls/certs/ca-bundle.crt",                   // Red Hat, Amazon Linux
+    "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",  // Fedora
+    "/etc/ssl/ca-bundle.pem",                             // SUSE
+    "/etc/ssl/cert.pem"};
 
 Instant SteadyNow() {
   return Instant{Duration(std::chrono::steady_clock::now().time_since_epoch()).count()};
@@ -55,7 +63,7 @@ std::string RequestHead(const HttpRequest& request) {
   for (const auto& [name, value] : request.headers) {
     head.append(name).append(": ").append(value).append("\r\n");
   }
-  if (request.method == "PUT") {
+  if (request.method == "PUT" || request.method == "POST") {
     head += "content-length: " + std::to_string(request.body.size()) + "\r\n";
   }
   return head + "user-agent: decree\r\n\r\n";
@@ -236,6 +244,7 @@ class HttpClient::Connection {
                         .date = std::string(message[http::field::date]),
                         .content_range = std::string(message[http::field::content_range]),
                         .bucket_region = std::string(message["x-amz-bucket-region"]),
+                        .retry_after = std::string(message[http::field::retry_after]),
                         .body = std::move(message.body()),
                         .has_length = parser_->chunked() || parser_->content_length()};
   }
@@ -310,14 +319,20 @@ void HttpClient::Keep(std::unique_ptr<Connection> connection) {
   if (idle_.size() < kMaxIdleConnections) idle_.push_back(std::move(connection));
 }
 
-Status SleepUnlessInterrupted(Duration duration) {
-  const Instant end = SteadyNow() + duration;
-  for (Instant now = SteadyNow(); now < end; now = SteadyNow()) {
-    PauseIfExiting();
-    if (Interrupted()) return GivenUp();
-    std::this_thread::sleep_for(std::min(end - now, kStopCheckInterval));
+Result<std::shared_ptr<const TlsContext>> LoadTlsFor(const Endpoint& endpoint,
+                                                     const std::string& ca_file) {
+  if (!endpoint.tls) return std::shared_ptr<const TlsContext>();
+  std::error_code error;
+  if (!ca_file.empty()) {
+    if (std::filesystem::is_regular_file(ca_file, error)) return TlsContext::Load({.ca = ca_file});
+    return Error(Errc::kInvalidArgument, "cannot load the CA certificates '" + ca_file + "': " +
+                                             (error ? error.message() : "not a regular file"));
   }
-  return {};
+  for (const char* const file : kSystemCaFiles) {
+    if (std::filesystem::is_regular_file(file, error)) return TlsContext::Load({.ca = file});
+  }
+  return Error(Errc::kUnavailable,
+               "this system has no CA certificates. Install ca-certificates, or set AWS_CA_BUNDLE");
 }
 
 }  // namespace decree::objects

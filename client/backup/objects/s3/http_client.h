@@ -35,9 +35,10 @@ struct HttpRequest {
 
 struct HttpResponse {
   unsigned status = 0;
-  std::string date;  // these three are headers; empty if missing
+  std::string date;  // these four are headers; empty if missing
   std::string content_range;
   std::string bucket_region;
+  std::string retry_after;
   std::string body;
   bool has_length = false;  // false: the connection's end was the body's, so it may be cut short
 };
@@ -71,7 +72,8 @@ class HttpClient {
   std::vector<std::unique_ptr<Connection>> idle_;  // the most recently used is last
 };
 
-// kCancelled if Interrupted() becomes true first.
-Status SleepUnlessInterrupted(Duration duration);
+// What HttpClient needs as `tls`: null for plain HTTP. An empty `ca_file` means the system's CAs.
+Result<std::shared_ptr<const TlsContext>> LoadTlsFor(const Endpoint& endpoint,
+                                                     const std::string& ca_file);
 
 }  // namespace decree::objects

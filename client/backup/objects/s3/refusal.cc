@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <array>
+#include <boost/algorithm/string/predicate.hpp>
+#include <locale>
 #include <string_view>
 #include <utility>
 
@@ -23,7 +25,7 @@ struct KnownCode {
   std::string_view advice;
 };
 
-constexpr std::array<KnownCode, 17> kKnownCodes{{
+constexpr std::array<KnownCode, 14> kKnownCodes{{
     {"NoSuchKey", Errc::kNotFound},
     {"NoSuchBucket", Errc::kUnavailable, Remedy::kNone, "Create the bucket, or check its name"},
     {"RequestTimeTooSkewed", Errc::kUnavailable, Remedy::kNone,
@@ -39,12 +41,37 @@ constexpr std::array<KnownCode, 17> kKnownCodes{{
     {"QuotaExceeded", Errc::kNoSpace},
     {"XMinioStorageFull", Errc::kNoSpace},
     {"XMinioAdminBucketQuotaExceeded", Errc::kNoSpace},
-    // Their status is 400 or 409, but the fault is in the transfer.
-    {"RequestTimeout", Errc::kUnavailable, Remedy::kRetry},
-    {"IncompleteBody", Errc::kUnavailable, Remedy::kRetry},
-    {"XAmzContentSHA256Mismatch", Errc::kUnavailable, Remedy::kRetry},
-    {"OperationAborted", Errc::kUnavailable, Remedy::kRetry},
+    // STS reports this also when it cannot fetch the identity provider's keys.
+    {"InvalidIdentityToken", Errc::kUnauthorized, Remedy::kRetryBriefly},
 }};
+
+// These are retried whatever their status is.
+constexpr auto kTransientCodes = std::to_array<std::string_view>(
+    {// The transient errors of Amazon's SDKs.
+     "RequestTimeout", "RequestTimeoutException", "PriorRequestNotComplete", "BadDigest",
+     "IDPCommunicationError",
+     // Their throttling errors.
+     "SlowDown", "Throttling", "ThrottlingException", "ThrottledException", "RequestThrottled",
+     "RequestThrottledException", "TooManyRequestsException", "RequestLimitExceeded",
+     "BandwidthLimitExceeded", "LimitExceededException", "EC2ThrottledException",
+     "ProvisionedThroughputExceededException", "TransactionInProgressException",
+     // Other faults of one transfer.
+     "IncompleteBody", "XAmzContentSHA256Mismatch", "OperationAborted"});
+
+bool IsTransient(unsigned status, std::string_view code) {
+  const bool unsupported = status == 501 || status == 505;
+  return status == 408 || status == 429 || (status >= 500 && !unsupported) ||
+         std::ranges::contains(kTransientCodes, code);
+}
+
+// S3 has no code for this. Each provider has its own, or explains it only in the message.
+bool DemandsHostAddressing(const ErrorDocument& document) {
+  const std::string text = document.code + " " + document.message;
+  return std::ranges::any_of(
+      std::initializer_list{"SecondLevelDomain", "PathStyle", "path style", "path-style",
+                            "VirtualHost", "virtual host", "virtual-host"},
+      [&text](const char* words) { return boost::icontains(text, words, std::locale::classic()); });
+}
 
 KnownCode MeaningOf(unsigned status, std::string_view code) {
   const auto* const known = std::ranges::find(kKnownCodes, code, &KnownCode::code);
@@ -52,10 +79,8 @@ KnownCode MeaningOf(unsigned status, std::string_view code) {
     return *known;
   }
   if (status == 507) return {code, Errc::kNoSpace};
+  if (IsTransient(status, code)) return {code, Errc::kUnavailable, Remedy::kRetry};
   if (status == 401 || status == 403) return {code, Errc::kUnauthorized};
-  if (status == 408 || status == 429 || status >= 500) {
-    return {code, Errc::kUnavailable, Remedy::kRetry};
-  }
   if (status / 100 == 3) {
     return {code, Errc::kUnavailable, Remedy::kNone,
             "Redirects are not followed. Check the region and the endpoint"};
@@ -88,15 +113,20 @@ std::string Scrubbed(std::string_view text, const Credentials& credentials) {
   return quoted.substr(0, quoted.find_last_not_of(". ") + 1);
 }
 
+std::string Quoted(unsigned status, const ErrorDocument& document, const Credentials& credentials) {
+  std::string text = "HTTP " + std::to_string(status);
+  if (!document.code.empty()) text += " " + Scrubbed(document.code, credentials);
+  if (!document.message.empty()) text += ": " + Scrubbed(document.message, credentials);
+  return text;
+}
+
 }  // namespace
 
 Refusal ExplainRefusal(const HttpResponse& response, const Credentials& credentials,
                        const std::string& region) {
   const ErrorDocument document = ParseErrorDocument(response.body);
   const KnownCode known = MeaningOf(response.status, document.code);
-  std::string text = "HTTP " + std::to_string(response.status);
-  if (!document.code.empty()) text += " " + Scrubbed(document.code, credentials);
-  if (!document.message.empty()) text += ": " + Scrubbed(document.message, credentials);
+  std::string text = Quoted(response.status, document, credentials);
 
   const std::string& named =
       response.bucket_region.empty() ? document.region : response.bucket_region;
@@ -104,10 +134,30 @@ Refusal ExplainRefusal(const HttpResponse& response, const Credentials& credenti
   if (about_region && named != region && IsPlainName(named, "-_", kMaxRegionBytes)) {
     const std::string right = Scrubbed(named, credentials);
     text += ". The bucket is in the region " + right + ": add region=" + right + " to the URL";
+  } else if (DemandsHostAddressing(document)) {
+    text += ". This store needs the bucket in the host name: add addressing=host to the URL";
   } else if (!known.advice.empty()) {
     text.append(". ").append(known.advice);
   }
-  return {Error(known.meaning, std::move(text)), known.remedy, /*from_store=*/true};
+  return {Error(known.meaning, std::move(text)), known.remedy, /*from_store=*/true,
+          ParseRetryAfter(response.retry_after, response.date)};
+}
+
+Refusal ExplainRoleRefusal(const HttpResponse& response, const std::string& token) {
+  ErrorDocument document = ParseErrorDocument(response.body);
+  // Only STS sends XML. The other services send plain text or JSON, if not a page.
+  if (!response.body.contains('<')) document.message = response.body;
+  Remedy remedy = MeaningOf(response.status, document.code).remedy;
+  if (remedy == Remedy::kNewCredentials) remedy = Remedy::kNone;
+  return {Error(remedy == Remedy::kRetry ? Errc::kUnavailable : Errc::kUnauthorized,
+                Quoted(response.status, document, {.session_token = token})),
+          remedy, /*from_store=*/true, ParseRetryAfter(response.retry_after, response.date)};
+}
+
+Refusal ExplainNoResponse(const Error& error) {
+  if (error == Errc::kCancelled) return {error};
+  return {Error(Errc::kUnavailable, error.detail()),
+          error == Errc::kUnavailable ? Remedy::kRetry : Remedy::kNone};
 }
 
 }  // namespace decree::objects

@@ -2,23 +2,16 @@
 
 #include <algorithm>
 #include <array>
-#include <boost/property_tree/ptree.hpp>
-#include <boost/property_tree/xml_parser.hpp>
+#include <boost/json/parse.hpp>
 #include <charconv>
 #include <chrono>
-#include <sstream>
 #include <utility>
 
-#include "client/backup/objects/s3/settings.h"
+#include "client/backup/objects/s3/xml.h"
 
 namespace decree::objects {
 namespace {
 
-using XmlTree = boost::property_tree::ptree;
-
-constexpr int kMaxXmlDepth = 16;
-constexpr std::size_t kMaxXmlTags = 100'000;  // a page has 1,000 keys with about 20 tags each
-constexpr std::size_t kMaxXmlNameBytes = 100;
 constexpr std::size_t kMaxTokenBytes = 4096;
 
 std::optional<std::uint64_t> WholeNumber(std::string_view text) {
@@ -28,53 +21,9 @@ std::optional<std::uint64_t> WholeNumber(std::string_view text) {
   return number;
 }
 
-// The parser recurses for each level of nesting. It gets only text and bare tags, so that no
-// attribute or comment can hide a level from the count here.
-std::optional<std::string> BoundedXml(std::string_view xml) {
-  if (xml.size() > kMaxXmlBytes || xml.find('\0') != xml.npos) return std::nullopt;
-  std::string bare;
-  int depth = 0;
-  std::size_t tags = 0;
-  for (std::size_t open = xml.find('<'); open != xml.npos; open = xml.find('<')) {
-    const std::size_t close = xml.find('>', open);
-    if (close == xml.npos || ++tags > kMaxXmlTags) return std::nullopt;
-    bare += xml.substr(0, open);
-    std::string_view tag = xml.substr(open + 1, close - open - 1);
-    xml.remove_prefix(close + 1);
-    if (tag.starts_with('?')) continue;
-    const bool ends = tag.starts_with('/');
-    if (ends) tag.remove_prefix(1);
-    const bool empty = !ends && tag.ends_with('/');
-    const std::string_view name = tag.substr(0, tag.find_first_of(" \t\r\n/"));
-    if (!empty) depth += ends ? -1 : 1;
-    if (!IsPlainName(name, ":-_.", kMaxXmlNameBytes) || depth < 0 || depth > kMaxXmlDepth) {
-      return std::nullopt;
-    }
-    bare.append(ends ? "</" : "<").append(name).append(empty ? "/>" : ">");
-  }
-  return depth == 0 ? std::optional(std::move(bare)) : std::nullopt;
-}
-
-// The content of the document's only element, if that has this name.
-std::optional<XmlTree> ParseXml(std::string_view xml, std::string_view root) {
-  std::optional<std::string> bare = BoundedXml(xml);
-  if (!bare) return std::nullopt;
-  std::istringstream in(*std::move(bare));
-  XmlTree document;
-  try {
-    boost::property_tree::read_xml(in, document);
-  } catch (const boost::property_tree::ptree_error&) {
-    return std::nullopt;
-  }
-  if (document.size() != 1 || document.front().first != root) return std::nullopt;
-  std::optional<XmlTree> content(std::in_place);
-  content->swap(document.front().second);
-  return content;
-}
-
-// Empty unless there is exactly one such child.
-std::string ChildText(const XmlTree& tree, const std::string& name) {
-  return tree.count(name) == 1 ? tree.find(name)->second.data() : std::string();
+// For a value that is no free text, so that blanks around it mean nothing.
+std::string ChildWord(const XmlTree& tree, const std::string& name) {
+  return std::string(WithoutBlanks(ChildText(tree, name)));
 }
 
 // `clock` is "HH:MM:SS".
@@ -96,12 +45,9 @@ std::optional<std::uint64_t> CivilTimeMs(std::string_view year_text, std::uint64
   return (((days * 24 + hour) * 60 + minute) * 60 + second) * 1000;
 }
 
-// "2009-10-12T17:50:30.000Z". The fraction is optional.
-std::optional<std::uint64_t> ParseLastModified(std::string_view text) {
+// "2009-10-12T17:50:30.000". The fraction is optional.
+std::optional<std::uint64_t> ParseTimeWithoutZone(std::string_view text) {
   constexpr std::size_t kSecondsEnd = 19;
-  const std::string_view zone = text.ends_with('Z') ? "Z" : "+00:00";
-  if (!text.ends_with(zone)) return std::nullopt;
-  text.remove_suffix(zone.size());
   if (text.size() < kSecondsEnd || text[4] != '-' || text[7] != '-' || text[10] != 'T') {
     return std::nullopt;
   }
@@ -113,6 +59,30 @@ std::optional<std::uint64_t> ParseLastModified(std::string_view text) {
   return *time + WholeNumber((fraction + "00").substr(0, 3)).value_or(0);
 }
 
+// The same, followed by "Z" or by an offset such as "+01:00".
+std::optional<std::uint64_t> ParseTimestamp(std::string_view text) {
+  constexpr std::size_t kOffsetBytes = 6;
+  if (text.ends_with('Z')) return ParseTimeWithoutZone(text.substr(0, text.size() - 1));
+  if (text.size() < kOffsetBytes) return std::nullopt;
+  const std::string_view offset = text.substr(text.size() - kOffsetBytes);
+  const auto time = ParseTimeWithoutZone(text.substr(0, text.size() - kOffsetBytes));
+  const auto offset_ms = CivilTimeMs("1970", 1, "1", std::string(offset.substr(1)) + ":00");
+  if (!time || !offset_ms) return std::nullopt;
+  if (offset.starts_with('-')) return *time + *offset_ms;
+  if (offset.starts_with('+') && *time >= *offset_ms) return *time - *offset_ms;
+  return std::nullopt;
+}
+
+// `field` returns the text of a member, or an empty string.
+template <class Field>
+std::optional<RoleCredentials> ReadRoleCredentials(const Field& field, const char* token_name) {
+  const std::string expiration = field("Expiration");
+  RoleCredentials role{{field("AccessKeyId"), field("SecretAccessKey"), field(token_name)},
+                       ParseTimestamp(expiration)};
+  if (!role.expires_ms && !expiration.empty()) return std::nullopt;
+  return role;
+}
+
 Error BadListPage(const char* what) { return {Errc::kUnavailable, what}; }
 
 }  // namespace
@@ -121,20 +91,20 @@ Result<ListPage> ParseListPage(std::string_view xml) {
   const std::optional<XmlTree> list = ParseXml(xml, "ListBucketResult");
   if (!list) return BadListPage("the answer is not an S3 object list. Check the endpoint");
   ListPage page;
-  const std::string truncated = ChildText(*list, "IsTruncated");
-  if (truncated == "true") {
+  const std::string truncated = ChildWord(*list, "IsTruncated");
+  if (truncated == "true" || truncated == "1") {
     page.next_token = ChildText(*list, "NextContinuationToken");
     if (page.next_token.empty() || page.next_token.size() > kMaxTokenBytes) {
       return BadListPage("the object list is truncated, but has no valid continuation token");
     }
-  } else if (truncated != "false") {
+  } else if (truncated != "false" && truncated != "0") {
     return BadListPage("the object list has no valid IsTruncated");
   }
   for (const auto& [name, entry] : *list) {
     if (name != "Contents") continue;
     std::string key = ChildText(entry, "Key");
-    const auto bytes = WholeNumber(ChildText(entry, "Size"));
-    const auto stored_ms = ParseLastModified(ChildText(entry, "LastModified"));
+    const auto bytes = WholeNumber(ChildWord(entry, "Size"));
+    const auto stored_ms = ParseTimestamp(ChildWord(entry, "LastModified"));
     if (key.empty() || !bytes || !stored_ms) {
       return BadListPage("an entry of the object list has no valid Key, Size or LastModified");
     }
@@ -144,9 +114,32 @@ Result<ListPage> ParseListPage(std::string_view xml) {
 }
 
 ErrorDocument ParseErrorDocument(std::string_view xml) {
-  const std::optional<XmlTree> error = ParseXml(xml, "Error");
-  if (!error) return {};
-  return {ChildText(*error, "Code"), ChildText(*error, "Message"), ChildText(*error, "Region")};
+  const std::optional<XmlTree> of_s3 = ParseXml(xml, "Error");
+  const std::optional<XmlTree> of_sts = of_s3 ? std::nullopt : ParseXml(xml, "ErrorResponse");
+  const XmlTree* const error = of_s3 ? &*of_s3 : of_sts ? OnlyChild(*of_sts, "Error") : nullptr;
+  if (error == nullptr) return {};
+  return {ChildWord(*error, "Code"), ChildWord(*error, "Message"), ChildWord(*error, "Region")};
+}
+
+std::optional<RoleCredentials> ParseRoleJson(std::string_view json) {
+  boost::system::error_code error;
+  const boost::json::value document = boost::json::parse(json, error);
+  if (error || !document.is_object()) return std::nullopt;
+  const auto field = [&document](const char* name) {
+    const boost::json::value* const value = document.get_object().if_contains(name);
+    return value != nullptr && value->is_string() ? std::string(value->get_string()) : "";
+  };
+  return ReadRoleCredentials(field, "Token");
+}
+
+std::optional<RoleCredentials> ParseRoleXml(std::string_view xml) {
+  const std::optional<XmlTree> response = ParseXml(xml, "AssumeRoleWithWebIdentityResponse");
+  const XmlTree* const result =
+      response ? OnlyChild(*response, "AssumeRoleWithWebIdentityResult") : nullptr;
+  const XmlTree* const found = result != nullptr ? OnlyChild(*result, "Credentials") : nullptr;
+  if (found == nullptr) return std::nullopt;
+  return ReadRoleCredentials([found](const char* name) { return ChildWord(*found, name); },
+                             "SessionToken");
 }
 
 std::optional<std::uint64_t> ParseHttpDate(std::string_view text) {
@@ -161,6 +154,16 @@ std::optional<std::uint64_t> ParseHttpDate(std::string_view text) {
   const auto month = std::ranges::find(kMonths, text.substr(7, 5)) - kMonths.begin() + 1;
   return CivilTimeMs(text.substr(12, 4), static_cast<std::uint64_t>(month), text.substr(5, 2),
                      text.substr(17, 8));
+}
+
+Duration ParseRetryAfter(std::string_view text, std::string_view date) {
+  constexpr std::uint64_t kDaySeconds = 86'400;
+  const std::optional<std::uint64_t> until_ms = ParseHttpDate(text);
+  const std::optional<std::uint64_t> now_ms = ParseHttpDate(date);
+  const std::uint64_t wait_s = until_ms && now_ms && *until_ms > *now_ms
+                                   ? (*until_ms - *now_ms) / 1000
+                                   : WholeNumber(text).value_or(0);
+  return std::chrono::seconds(std::min(wait_s, kDaySeconds));
 }
 
 std::optional<ContentRange> ParseContentRange(std::string_view text) {

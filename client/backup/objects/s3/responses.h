@@ -1,4 +1,4 @@
-// Parses what an S3 server sends. None of it is trusted.
+// Parses what an S3 server or a credential service sends. None of it is trusted.
 #pragma once
 
 #include <cstddef>
@@ -9,6 +9,8 @@
 #include <vector>
 
 #include "client/backup/objects/object_store.h"
+#include "client/backup/objects/s3/settings.h"
+#include "kv/base/time.h"
 
 namespace decree::objects {
 
@@ -29,8 +31,21 @@ struct ErrorDocument {
 };
 ErrorDocument ParseErrorDocument(std::string_view xml);
 
+struct RoleCredentials {
+  Credentials credentials;                  // as they were sent, and not yet checked
+  std::optional<std::uint64_t> expires_ms;  // since 1970
+};
+// The JSON of a container's or an instance's service.
+std::optional<RoleCredentials> ParseRoleJson(std::string_view json);
+// The answer to AssumeRoleWithWebIdentity.
+std::optional<RoleCredentials> ParseRoleXml(std::string_view xml);
+
 // "Sun, 06 Nov 1994 08:49:37 GMT", as milliseconds since 1970.
 std::optional<std::uint64_t> ParseHttpDate(std::string_view text);
+
+// A Retry-After header has seconds, or a date by the clock of the Date header. The result is at
+// most a day, and 0 for anything else.
+Duration ParseRetryAfter(std::string_view text, std::string_view date);
 
 struct ContentRange {
   std::uint64_t first = 0;

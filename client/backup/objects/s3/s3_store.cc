@@ -1,17 +1,14 @@
 #include "client/backup/objects/s3/s3_store.h"
 
 #include <algorithm>
-#include <array>
 #include <atomic>
 #include <chrono>
-#include <filesystem>
 #include <limits>
-#include <mutex>
 #include <optional>
 #include <set>
 #include <utility>
 
-#include "client/backup/objects/s3/credentials.h"
+#include "client/backup/objects/pause.h"
 #include "client/backup/objects/s3/refusal.h"
 #include "client/backup/objects/s3/responses.h"
 #include "client/backup/objects/s3/signature.h"
@@ -24,36 +21,12 @@ namespace decree::objects {
 namespace {
 
 constexpr std::uint64_t kMaxClockSkewMs = std::uint64_t{15} * 60 * 1000;
-// A store that answers is busy, and deserves more time than one that cannot be reached.
-constexpr int kAttemptsWithoutAnswer = 5;
-constexpr int kAttemptsWithAnswer = 7;
+constexpr std::size_t kMaxCheapChecksumBytes = std::size_t{256} << 10;
 constexpr std::size_t kMaxErrorBytes = std::size_t{64} << 10;
 constexpr std::size_t kMaxGetBytes = std::size_t{1} << 30;
 constexpr std::size_t kMaxListBytes = std::size_t{256} << 20;  // of memory: two million objects
 constexpr unsigned kPartialContent = 206;
 constexpr unsigned kRangeNotSatisfiable = 416;
-
-// A bundled OpenSSL knows only the paths of the machine that built it.
-constexpr std::array kSystemCaFiles = {
-    "/etc/ssl/certs/ca-certificates.crt",                 // Debian, Alpine, Arch
-    "/etc/pki/tls/certs/ca-bundle.crt",                   // Red Hat, Amazon Linux
-    "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",  // Fedora
-    "/etc/ssl/ca-bundle.pem",                             // SUSE
-    "/etc/ssl/cert.pem"};
-
-Result<std::shared_ptr<const TlsContext>> LoadTrustedCas(const std::string& ca_file) {
-  std::error_code error;
-  if (!ca_file.empty()) {
-    if (std::filesystem::is_regular_file(ca_file, error)) return TlsContext::Load({.ca = ca_file});
-    return Error(Errc::kInvalidArgument, "cannot load the CA certificates '" + ca_file + "': " +
-                                             (error ? error.message() : "not a regular file"));
-  }
-  for (const char* const file : kSystemCaFiles) {
-    if (std::filesystem::is_regular_file(file, error)) return TlsContext::Load({.ca = file});
-  }
-  return Error(Errc::kUnavailable,
-               "this system has no CA certificates. Install ca-certificates, or set AWS_CA_BUNDLE");
-}
 
 std::uint64_t LocalNowMs() {
   const auto now = std::chrono::system_clock::now().time_since_epoch();
@@ -68,6 +41,16 @@ bool AgreesWithLocalClock(std::uint64_t store_ms) {
 // From a half to one and a half times `backoff`.
 Duration WithJitter(Duration backoff) {
   return backoff / 2 + backoff * static_cast<unsigned char>(crypto::RandomBytes(1)[0]) / 256;
+}
+
+// A bucket with Object Lock demands one of these. Some stores know only the first.
+void AddChecksum(S3Request& request, std::string_view body) {
+  if (const std::optional<std::string> md5 = crypto::Md5(body)) {
+    request.headers["content-md5"] = ToBase64(*md5);
+  } else {
+    request.headers["x-amz-sdk-checksum-algorithm"] = "SHA256";
+    request.headers["x-amz-checksum-sha256"] = ToBase64(request.body_sha256);
+  }
 }
 
 Error WrongAnswer(std::string detail) { return {Errc::kUnavailable, std::move(detail)}; }
@@ -102,22 +85,17 @@ Status ExpectRange(const HttpResponse& response, std::uint64_t first, std::uint6
 
 class S3Store final : public ObjectStore {
  public:
-  S3Store(const S3Settings& settings, const S3Tuning& tuning, Credentials credentials,
+  S3Store(const S3Settings& settings, S3Context context, const S3Tuning& tuning,
           std::shared_ptr<const TlsContext> tls)
       : settings_(settings),
+        context_(std::move(context)),
         tuning_(tuning),
         http_(settings.endpoint, std::move(tls), tuning.timeouts,
-              std::make_shared<Resolver>(tuning.lookup)),
-        credentials_(std::move(credentials)) {}
+              std::make_shared<Resolver>(tuning.lookup)) {}
 
   Status Put(const std::string& name, std::string_view bytes) override {
     if (Status agrees = CheckClock(); !agrees) return agrees;
-    Call call = ObjectCall("PUT", "write", name, bytes);
-    if (settings_.send_checksum) {
-      call.request.headers["x-amz-sdk-checksum-algorithm"] = "SHA256";
-      call.request.headers["x-amz-checksum-sha256"] = ToBase64(call.request.body_sha256);
-    }
-    return NotFoundAsUnavailable(Run(call, ExpectNoContent));
+    return NotFoundAsUnavailable(Run(ObjectCall("PUT", "write", name, bytes), ExpectNoContent));
   }
 
   Result<std::string> Get(const std::string& name, std::uint64_t offset,
@@ -211,7 +189,9 @@ class S3Store final : public ObjectStore {
   // Only a missing object may be reported as kNotFound.
   static Status NotFoundAsUnavailable(const Status& status) {
     if (status || status.error() != Errc::kNotFound) return status;
-    return WrongAnswer(status.error().detail() + ". Check the endpoint");
+    return WrongAnswer(status.error().detail() +
+                       ". Check the endpoint. If it names the bucket, remove that and add "
+                       "addressing=host to the URL");
   }
 
   Call ObjectCall(const char* method, const std::string& verb, const std::string& name,
@@ -260,41 +240,64 @@ class S3Store final : public ObjectStore {
   }
 
   Status Run(const Call& call, const Accept& accept) {
-    std::chrono::steady_clock::time_point first_failure;
-    Duration backoff = tuning_.first_backoff;
-    for (int attempt = 1;; ++attempt, backoff *= 2) {
+    const auto started = std::chrono::steady_clock::now();
+    Retries retries(tuning_.retries);
+    std::optional<std::pair<Credentials, Error>> refused;
+    for (;;) {
       if (Interrupted()) return GivenUp();
-      const Credentials credentials = CurrentCredentials();
-      const std::optional<Refusal> refusal = Attempt(call, credentials, accept);
+      const auto credentials = context_.credentials->Get(LocalNowMs());
+      if (refused && credentials == refused->first) return Failed(call, refused->second);
+      const std::optional<Refusal> refusal =
+          credentials ? Attempt(call, *credentials, accept) : credentials.error();
+      if (!refusal || refusal->error == Errc::kNotFound) works_ = true;
       if (!refusal) return {};
-      const int max_attempts = refusal->from_store ? kAttemptsWithAnswer : kAttemptsWithoutAnswer;
-      const auto now = std::chrono::steady_clock::now();
-      if (attempt == 1) first_failure = now;
-      const bool may_succeed =
-          refusal->remedy == Remedy::kRetry ||
-          (refusal->remedy == Remedy::kNewCredentials && RenewCredentials(credentials));
-      if (!may_succeed || attempt >= max_attempts || now - first_failure > tuning_.retry_window) {
+      if (refusal->remedy == Remedy::kNewCredentials) {
+        context_.credentials->Forget(*credentials);
+        refused.emplace(*credentials, refusal->error);
+      }
+      const std::optional<Retries::Next> next =
+          retries.OnFailure(*refusal, std::chrono::steady_clock::now() - started, works_);
+      if (!next) {
+        // The caller's next calls, such as those that clean up, must not each wait as long again.
+        if (refusal->remedy == Remedy::kRetry) works_ = false;
         return Failed(call, refusal->error);
       }
-      if (Status slept = SleepUnlessInterrupted(WithJitter(backoff)); !slept) return slept;
+      if (next->outage && context_.on_outage) context_.on_outage(Failed(call, refusal->error));
+      const Duration pause = std::max(WithJitter(next->backoff), refusal->retry_after);
+      if (Status slept = SleepUnlessInterrupted(pause); !slept) return slept;
     }
   }
 
   // Nothing after success.
   std::optional<Refusal> Attempt(const Call& call, const Credentials& credentials,
                                  const Accept& accept) {
+    if (call.request.method != "PUT") return Send(call, credentials, accept);
+    if (call.body.size() <= kMaxCheapChecksumBytes || checksum_all_) {
+      Call with_checksum = call;
+      AddChecksum(with_checksum.request, call.body);
+      return Send(with_checksum, credentials, accept);
+    }
+    // The signature already protects the body, and MD5 takes about 2 s of CPU time per GiB. So
+    // large writes get it only after a failure. Any failure counts: the stores' errors for a
+    // missing checksum differ, and a connection that is reset early loses its answer.
+    std::optional<Refusal> refusal = Send(call, credentials, accept);
+    if (!refusal) return refusal;
+    checksum_all_ = true;
+    if (refusal->from_store && refusal->remedy == Remedy::kNone) {
+      refusal->remedy = Remedy::kRetryBriefly;
+    }
+    return refusal;
+  }
+
+  std::optional<Refusal> Send(const Call& call, const Credentials& credentials,
+                              const Accept& accept) {
     Result<HttpResponse> response = http_.Send(
         {.method = call.request.method,
          .target = RequestTarget(call.request),
          .headers = SignedHeaders(call.request, credentials, settings_.region, LocalNowMs()),
          .body = call.body,
          .max_response_bytes = call.max_response_bytes});
-    if (!response) {
-      const Error& error = response.error();
-      if (error == Errc::kCancelled) return Refusal{error};
-      return Refusal{Error(Errc::kUnavailable, error.detail()),
-                     error == Errc::kUnavailable ? Remedy::kRetry : Remedy::kNone};
-    }
+    if (!response) return ExplainNoResponse(response.error());
     const std::optional<std::uint64_t> date = ParseHttpDate(response->date);
     clock_agrees_ = date && AgreesWithLocalClock(*date);
     const bool past_end =
@@ -304,41 +307,26 @@ class S3Store final : public ObjectStore {
     }
     const Status accepted = accept(*response);
     if (accepted) return std::nullopt;
-    return Refusal{accepted.error(), Remedy::kRetry};
-  }
-
-  Credentials CurrentCredentials() {
-    const std::lock_guard lock(mutex_);
-    return credentials_;
-  }
-
-  // Whether there are other credentials than the refused ones.
-  bool RenewCredentials(const Credentials& refused) {
-    Result<Credentials> loaded = LoadCredentials(settings_.credentials);
-    if (!loaded || *loaded == refused) return false;
-    const std::lock_guard lock(mutex_);
-    credentials_ = *std::move(loaded);
-    return true;
+    return Refusal{accepted.error(), Remedy::kRetryBriefly};
   }
 
   const S3Settings settings_;
+  const S3Context context_;
   const S3Tuning tuning_;
   HttpClient http_;
   std::atomic<bool> clock_agrees_{false};  // by the last response
-  std::mutex mutex_;
-  Credentials credentials_;
+  std::atomic<bool> checksum_all_{false};
+  std::atomic<bool> works_{false};  // it has served a request, and no outage has outlasted a call
 };
 
 }  // namespace
 
 Result<std::shared_ptr<ObjectStore>> OpenS3Store(const S3Settings& settings,
-                                                 const S3Tuning& tuning) {
-  Result<Credentials> credentials = LoadCredentials(settings.credentials);
-  if (!credentials) return credentials.error();
-  Result<std::shared_ptr<const TlsContext>> tls;
-  if (settings.endpoint.tls) tls = LoadTrustedCas(settings.ca_file);
+                                                 const S3Context& context, const S3Tuning& tuning) {
+  if (const Status loaded = context.credentials->Reload(); !loaded) return loaded.error();
+  Result<std::shared_ptr<const TlsContext>> tls = LoadTlsFor(settings.endpoint, settings.ca_file);
   if (!tls) return tls.error();
-  return std::make_shared<S3Store>(settings, tuning, *std::move(credentials), *std::move(tls));
+  return std::make_shared<S3Store>(settings, context, tuning, *std::move(tls));
 }
 
 }  // namespace decree::objects

@@ -1,6 +1,7 @@
 #include "client/backup/objects/s3/settings.h"
 
 #include <algorithm>
+#include <array>
 #include <boost/algorithm/string/predicate.hpp>
 #include <charconv>
 #include <cstdlib>
@@ -69,43 +70,114 @@ std::optional<Endpoint> ParseAuthority(std::string_view authority, bool tls) {
   return endpoint;
 }
 
-Status UseEndpoint(const Setting& endpoint, S3Settings& settings) {
-  std::string_view text = endpoint.value;
-  if (text.find('@') != text.npos) {
+// The domain of the partition that has the region.
+std::string AmazonDomain(std::string_view region) {
+  constexpr std::array<std::pair<std::string_view, std::string_view>, 6> kPartitions{{
+      {"cn-", "amazonaws.com.cn"},
+      {"eusc-", "amazonaws.eu"},
+      {"us-iso-", "c2s.ic.gov"},
+      {"us-isob-", "sc2s.sgov.gov"},
+      {"eu-isoe-", "cloud.adc-e.uk"},
+      {"us-isof-", "csp.hci.ic.gov"},
+  }};
+  for (const auto& [prefix, domain] : kPartitions) {
+    if (region.starts_with(prefix)) return std::string(domain);
+  }
+  return "amazonaws.com";
+}
+
+Result<HttpUrl> ParseEndpoint(const Setting& endpoint) {
+  if (endpoint.value.contains('@')) {
     return BadSetting(endpoint.source +
                       " must not contain credentials. Set AWS_ACCESS_KEY_ID and "
                       "AWS_SECRET_ACCESS_KEY instead");
   }
-  const bool tls = !boost::istarts_with(text, "http://", std::locale::classic());
-  if (!tls || boost::istarts_with(text, "https://", std::locale::classic())) {
-    text.remove_prefix(text.find("//") + 2);
+  std::optional<HttpUrl> parsed = ParseHttpUrl(endpoint.value);
+  if (parsed && parsed->query.empty()) {
+    std::string& base = parsed->path;
+    base.resize(base.find_last_not_of('/') + 1);
+    if (base.empty() ||
+        (IsPlainName(base, "/.-_", kMaxHostBytes) && HasOnlyNamedSegments(base.substr(1)))) {
+      return *std::move(parsed);
+    }
   }
-  const url::Parts parts = url::SplitAfterScheme(text);
-  const std::optional<Endpoint> parsed = ParseAuthority(parts.authority, tls);
-  const std::string_view base = parts.path.substr(0, parts.path.find_last_not_of('/') + 1);
-  const bool plain_base = base.empty() || (IsPlainName(base, "/.-_", kMaxHostBytes) &&
-                                           HasOnlyNamedSegments(base.substr(1)));
-  if (!parsed || !plain_base || !parts.query.empty()) {
-    return BadSetting(endpoint.source + " must be https://HOST[:PORT] or http://HOST[:PORT]");
+  return BadSetting(endpoint.source + " must be https://HOST[:PORT] or http://HOST[:PORT]");
+}
+
+// Old buckets have names that cannot be part of a host name.
+bool FitsHostName(std::string_view bucket) {
+  return IsPlainName(bucket, ".-", kMaxLabelBytes) &&
+         std::ranges::none_of(bucket, [](char c) { return c >= 'A' && c <= 'Z'; });
+}
+
+Status AddressBucket(const S3Parameters& parameters, S3Settings& settings) {
+  const std::string& addressing = parameters.addressing;
+  if (!addressing.empty() && addressing != "path" && addressing != "host") {
+    return BadSetting("the parameter 'addressing' must be path or host");
   }
-  settings.endpoint = *parsed;
-  settings.bucket_path = std::string(base) + "/" + settings.bucket;
+  Setting endpoint = Choose({parameters.endpoint, "the parameter 'endpoint'"},
+                            {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"});
+  const bool at_amazon = endpoint.value.empty();
+  if (at_amazon) endpoint.value = "s3." + settings.region + "." + AmazonDomain(settings.region);
+  const Result<HttpUrl> base = ParseEndpoint(endpoint);
+  if (!base) return base.error();
+  settings.endpoint = base->endpoint;
+  settings.bucket_path = base->path;
+
+  // Amazon's certificate covers only one more label.
+  const bool host_by_default =
+      at_amazon && FitsHostName(settings.bucket) && !settings.bucket.contains('.');
+  if (addressing.empty() ? !host_by_default : addressing == "path") {
+    settings.bucket_path += "/" + settings.bucket;
+    return {};
+  }
+  std::string& host = settings.endpoint.host;
+  if (host.contains(':') || host.find_first_not_of("0123456789.") == host.npos) {
+    return BadSetting("addressing=host needs an endpoint with a host name, not an IP address");
+  }
+  if (!FitsHostName(settings.bucket)) {
+    return BadSetting(
+        "addressing=host needs a bucket name of at most 63 lower-case letters, digits, '.' or '-'");
+  }
+  host.insert(0, settings.bucket + ".");
+  settings.endpoint.authority.insert(0, settings.bucket + ".");
   return {};
 }
 
-void UseAmazon(S3Settings& settings) {
-  std::string host = "s3." + settings.region + ".amazonaws.com";
-  if (settings.region.starts_with("cn-")) host += ".cn";
-  // Amazon's certificate covers one more label. Old buckets have names that are no label.
-  const bool is_label =
-      IsPlainName(settings.bucket, "-", kMaxLabelBytes) &&
-      std::ranges::none_of(settings.bucket, [](char c) { return c >= 'A' && c <= 'Z'; });
-  if (is_label) {
-    host = settings.bucket + "." + host;
-  } else {
-    settings.bucket_path = "/" + settings.bucket;
+bool VariableIs(const char* name, const char* word) {
+  return boost::iequals(Variable(name), word, std::locale::classic());
+}
+
+Result<RoleVariables> ReadRoleVariables(const std::string& bucket_region) {
+  const Result<std::string> identity = AbsolutePath(Variable("AWS_WEB_IDENTITY_TOKEN_FILE"));
+  if (!identity) return identity.error();
+  const Result<std::string> token =
+      AbsolutePath(Variable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"));
+  if (!token) return token.error();
+  const std::string relative = Variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI");
+  RoleVariables roles{.web_identity_token_file = *identity,
+                      .role_arn = Variable("AWS_ROLE_ARN"),
+                      .role_session_name = Variable("AWS_ROLE_SESSION_NAME"),
+                      .sts_url = Choose({}, {"AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL"}).value,
+                      .container_url = relative.empty()
+                                           ? Variable("AWS_CONTAINER_CREDENTIALS_FULL_URI")
+                                           : "http://169.254.170.2" + relative,
+                      .container_token = Variable("AWS_CONTAINER_AUTHORIZATION_TOKEN"),
+                      .container_token_file = *token,
+                      .instance_url = Variable("AWS_EC2_METADATA_SERVICE_ENDPOINT"),
+                      .instance_disabled = VariableIs("AWS_EC2_METADATA_DISABLED", "true")};
+  if (roles.role_session_name.empty()) roles.role_session_name = "decree";
+  if (roles.sts_url.empty()) {
+    // A private network may reach STS only in its own region, wherever the bucket is.
+    std::string region = Choose({}, {"AWS_REGION", "AWS_DEFAULT_REGION"}).value;
+    if (!IsPlainName(region, "-_", kMaxLabelBytes)) region = bucket_region;
+    roles.sts_url = "https://sts." + region + "." + AmazonDomain(region);
   }
-  settings.endpoint = {true, host, kHttpsPort, host};
+  if (roles.instance_url.empty()) {
+    const bool ipv6 = VariableIs("AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE", "ipv6");
+    roles.instance_url = ipv6 ? "http://[fd00:ec2::254]" : "http://169.254.169.254";
+  }
+  return roles;
 }
 
 Status ReadFileSettings(S3Settings& settings) {
@@ -126,6 +198,24 @@ Status ReadFileSettings(S3Settings& settings) {
 
 }  // namespace
 
+std::optional<HttpUrl> ParseHttpUrl(std::string_view text) {
+  if (std::ranges::any_of(text, [](char c) { return c <= ' ' || c > '~'; })) return std::nullopt;
+  const bool tls = !boost::istarts_with(text, "http://", std::locale::classic());
+  if (!tls || boost::istarts_with(text, "https://", std::locale::classic())) {
+    text.remove_prefix(text.find("//") + 2);
+  }
+  const url::Parts parts = url::SplitAfterScheme(text);
+  std::optional<Endpoint> endpoint = ParseAuthority(parts.authority, tls);
+  if (!endpoint) return std::nullopt;
+  return HttpUrl{*std::move(endpoint), std::string(parts.path), std::string(parts.query)};
+}
+
+std::string_view WithoutBlanks(std::string_view text) {
+  constexpr std::string_view kBlanks = " \t\r\n";
+  text.remove_prefix(std::min(text.find_first_not_of(kBlanks), text.size()));
+  return text.substr(0, text.find_last_not_of(kBlanks) + 1);
+}
+
 bool IsPlainName(std::string_view text, std::string_view punctuation, std::size_t max_size) {
   return !text.empty() && text.size() <= max_size && std::ranges::all_of(text, [&](char c) {
     return std::isalnum(c, std::locale::classic()) || punctuation.find(c) != punctuation.npos;
@@ -141,7 +231,7 @@ Result<std::string> AbsolutePath(const std::string& path) {
 }
 
 Result<S3Settings> MakeS3Settings(std::string_view bucket, std::string_view path,
-                                  std::string_view endpoint, std::string_view region) {
+                                  const S3Parameters& parameters) {
   if (!IsPlainName(bucket, ".-_", kMaxHostBytes) || bucket.starts_with('.')) {
     return BadSetting(
         "invalid bucket name: use letters, digits, '.' and '-'. To name a server, write "
@@ -159,21 +249,20 @@ Result<S3Settings> MakeS3Settings(std::string_view bucket, std::string_view path
   if (!path.empty()) settings.key_prefix = std::string(path) + "/";
 
   const Setting chosen_region =
-      Choose({std::string(region), "the parameter 'region'"}, {"AWS_REGION", "AWS_DEFAULT_REGION"});
+      Choose({parameters.region, "the parameter 'region'"}, {"AWS_REGION", "AWS_DEFAULT_REGION"});
   settings.region = chosen_region.value.empty() ? "us-east-1" : chosen_region.value;
   if (!IsPlainName(settings.region, "-_", kMaxLabelBytes)) {
     return BadSetting(chosen_region.source + " must be a name such as eu-west-1");
   }
-  const Setting chosen_endpoint = Choose({std::string(endpoint), "the parameter 'endpoint'"},
-                                         {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"});
-  if (chosen_endpoint.value.empty()) {
-    UseAmazon(settings);
-  } else if (const Status used = UseEndpoint(chosen_endpoint, settings); !used) {
-    return used.error();
+  if (const Status valid = AddressBucket(parameters, settings); !valid) return valid.error();
+
+  settings.credentials.instance = parameters.credentials == "instance";
+  if (!settings.credentials.instance && !parameters.credentials.empty()) {
+    return BadSetting("the parameter 'credentials' must be instance, or be left out");
   }
-
-  settings.send_checksum = settings.endpoint.host.contains(".amazonaws.com");
-
+  Result<RoleVariables> roles = ReadRoleVariables(settings.region);
+  if (!roles) return roles.error();
+  settings.credentials.roles = *std::move(roles);
   settings.credentials.variables = {Variable("AWS_ACCESS_KEY_ID"),
                                     Variable("AWS_SECRET_ACCESS_KEY"),
                                     Variable("AWS_SESSION_TOKEN")};
