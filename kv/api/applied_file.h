@@ -12,8 +12,8 @@ namespace decree {
 // Holds an encoded AppliedState. Nodes before release 0.8.0 do not send it.
 inline constexpr std::string_view kAppliedFile = "APPLIED";
 
-// The source takes it from its memory when it begins the checkpoint, so damage to its files cannot
-// change it.
+// The source takes it from its memory at the cut, or else when it begins the checkpoint, so damage
+// to its files cannot change it.
 struct AppliedState {
   Slot slot;
   std::uint64_t keys = 0;  // as the replica counts them

@@ -23,9 +23,11 @@ struct BackupSlot {
 // kBackupOpen -> FrozenShard, all of one slot. kBusy: the replica is behind, or its node serves
 // enough; ask again, or another one.
 //
-// It can take two steps, so that only the first needs the shard's fence.
-// kNewCut fixes the moment, without I/O, and answers with an id and no files. That id then gets the
-// files of that moment. It is kept and closed like the id of files.
+// A cut takes two steps. The first names the view of a backup's read snapshot in the request's
+// header, and is answered with an id and no files. That id, in `cut`, then gets the files of the
+// snapshot's moment. It is kept and closed like the id of files.
+//
+// A client of release 0.7.0 may instead take the first step with kNewCut, behind a fence.
 inline constexpr std::uint64_t kNewCut = 0;
 struct BackupOpen {
   Slot at_least;

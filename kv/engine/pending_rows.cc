@@ -97,6 +97,7 @@ std::uint64_t PendingRows::Limit() const {
 
 // Before a batch and not after it, because only then do the deferred rows belong to the last one.
 void PendingRows::MakeRoom() {
+  RelieveCuts();
   const RowTable& table = tables_->active();
   if (table.bytes() <= std::min(limit_, kMinCopiedTableBytes)) return;
   if (table.bytes() > kGarbageFactor * table.live_bytes()) {
@@ -106,6 +107,22 @@ void PendingRows::MakeRoom() {
   }
   if (table.bulk()) engine_has_memory_ = engine_.ExpectTable(table.bytes());
   if (table.bytes() > Limit() && !tables_->has_frozen()) Freeze(nullptr);
+}
+
+void PendingRows::RelieveCuts() {
+  for (const std::weak_ptr<RowCut>& weak : cuts_) {
+    const std::shared_ptr<RowCut> cut = weak.lock();
+    const RowCut::Pressure pressure = cut ? cut->pressure() : RowCut::Pressure::kNone;
+    if (pressure == RowCut::Pressure::kNone) continue;
+    cut->StartCheckpoint(*this);
+    if (pressure == RowCut::Pressure::kHalfFull) continue;
+    // The engine gets the rows that the cut knows of, and no others until the checkpoint is made.
+    cut->Seal();
+    Freeze([cut, tables = tables_](const Result<Engine*>& engine) {
+      if (!engine) return cut->Abandon();
+      if (cut->RunAfterCheckpoint([tables] { tables->Resume(); })) tables->Pause();
+    });
+  }
 }
 
 void PendingRows::Freeze(TableQueue::Next next) {
@@ -135,7 +152,8 @@ Status PendingRows::Commit(std::span<const RowChange> changes) {
   if (Status failure = tables_->TakeFailure(); !failure) return failure;
   std::erase_if(cuts_, [changes](const std::weak_ptr<RowCut>& weak) {
     const auto cut = weak.lock();
-    return !cut || !cut->OnWrite(changes);
+    if (cut) cut->OnWrite(changes);
+    return !cut;
   });
   if (tables_->has_frozen()) SOMETIMES(commit_beside_a_frozen_table);
   ++version_;

@@ -105,6 +105,7 @@ class PendingRows : public Engine {
 
   std::uint64_t Limit() const;
   void MakeRoom();
+  void RelieveCuts();
   void Freeze(std::function<void(Result<Engine*>)> next);
   Status Commit(std::span<const RowChange> changes);
   void Invalidate(std::span<const RowChange> changes) const;

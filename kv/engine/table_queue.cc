@@ -46,8 +46,20 @@ void TableQueue::Freeze(Next next) {
   WriteOldest();
 }
 
+void TableQueue::Pause() {
+  const std::lock_guard lock(mutex_);
+  ++pauses_;
+}
+
+void TableQueue::Resume() {
+  const std::lock_guard lock(mutex_);
+  DECREE_CHECK(pauses_ > 0);
+  --pauses_;
+  if (engine_ != nullptr) WriteOldest();
+}
+
 void TableQueue::WriteOldest() {
-  if (frozen_.empty() || std::exchange(writing_, true)) return;
+  if (frozen_.empty() || pauses_ > 0 || std::exchange(writing_, true)) return;
   engine_->WriteInBackground(frozen_.front().table, [self = shared_from_this()](const Status& end) {
     self->OnWritten(end);
   });

@@ -33,6 +33,10 @@ class TableQueue : public std::enable_shared_from_this<TableQueue> {
   Status TakeFailure();
   void Close();  // before the engine goes
 
+  // ---- a pause, during which no table goes to the engine ----
+  void Pause();   // only from a `Next`, so that the engine has exactly the tables before that
+  void Resume();  // any thread; once for each Pause
+
   // ---- any thread; these never wait ----
   // A table is listed until the engine has its rows. So ask for the layers first.
   RowLayers Layers() const;
@@ -57,6 +61,7 @@ class TableQueue : public std::enable_shared_from_this<TableQueue> {
   std::shared_ptr<RowTable> active_ = std::make_shared<RowTable>();
   std::vector<Frozen> frozen_;
   bool writing_ = false;
+  unsigned pauses_ = 0;
   std::optional<Error> failure_;
   std::atomic<bool> has_frozen_{false};
   RcuCell<Tables> tables_;

@@ -12,7 +12,7 @@
 
 namespace decree::store {
 
-// What the cuts of a worker may remember together, and so what bounds the keys of one file.
+// The most that one cut remembers, and so what bounds the keys of one file.
 inline constexpr std::size_t kMaxWrittenKeyBytes = std::size_t{32} << 20;
 inline constexpr std::size_t kBytesPerWrittenKey = 80;  // its node in the set
 

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "kv/engine/pending_rows.h"
 #include "kv/engine/undo_reader.h"
 #include "tests/store/test_disk.h"
@@ -10,24 +12,14 @@
 namespace decree::store {
 namespace {
 
-class UndoRecorder final : public SnapshotSource {
- public:
-  const std::vector<SnapshotFile>& files() const override { return files_; }
-  Result<std::string> Read(const std::string& /*file*/, std::uint64_t /*offset*/,
-                           std::size_t /*size*/) const override {
-    return Errc::kNotFound;
-  }
-  Status Append(std::string_view file, std::string_view bytes) override {
-    EXPECT_EQ(file, kUndoFile);
-    undo += bytes;
-    return {};
-  }
-
-  std::string undo;
-
- private:
-  std::vector<SnapshotFile> files_;
-};
+// The cut's file kUndoFile; empty if it has none.
+Result<std::string> UndoFileOf(RowCut& cut, Engine& rows) {
+  const auto files = Await<Result<std::shared_ptr<SnapshotSource>>>(
+      [&](auto done) { cut.TakeCheckpoint(rows, std::move(done)); });
+  if (!files) return files.error();
+  const auto undo = std::ranges::find((*files)->files(), kUndoFile, &SnapshotFile::name);
+  return undo == (*files)->files().end() ? "" : (*files)->Read(undo->name, 0, undo->bytes);
+}
 
 class RowCutTest : public testing::Test {
  protected:
@@ -36,7 +28,6 @@ class RowCutTest : public testing::Test {
   MemDisk disk_{MemDiskOptions{}};
   std::unique_ptr<PendingRows> rows_ =
       std::make_unique<PendingRows>(disk_.OpenRows(Key(0, 1)).value(), 1000);
-  UndoRecorder checkpoint_;
 };
 
 TEST_F(RowCutTest, ALaterCheckpointShowsTheRowsOfTheCut) {
@@ -46,25 +37,24 @@ TEST_F(RowCutTest, ALaterCheckpointShowsTheRowsOfTheCut) {
   ASSERT_TRUE(rows_->Write({{"d1", "y"}, {"s", "other"}}));
   std::unique_ptr<RowView> later = rows_->View();
   ASSERT_TRUE(rows_->Write({{"d3", "after the checkpoint"}}));
-  ASSERT_TRUE(cut->AddUndoFile(checkpoint_));
-  EXPECT_EQ(Dump(*Undo(std::move(later), checkpoint_.undo).value()), "d1=a d2=b d3=c m=1 s=other");
-  checkpoint_.undo.pop_back();
-  EXPECT_EQ(Undo(rows_->View(), checkpoint_.undo).error(), Errc::kCorruption);
+  std::string undo = UndoFileOf(*cut, *rows_).value();
+  EXPECT_EQ(Dump(*Undo(std::move(later), undo).value()), "d1=a d2=b d3=c m=1 s=other");
+  undo.pop_back();
+  EXPECT_EQ(Undo(rows_->View(), undo).error(), Errc::kCorruption);
 }
 
 TEST_F(RowCutTest, ThereIsNoFileUnlessOneOfItsRowsWasWritten) {
   const auto cut = rows_->TakeCut({"d", {"m"}});
   ASSERT_TRUE(rows_->Write({{"s", "other"}}));
-  ASSERT_TRUE(cut->AddUndoFile(checkpoint_));
-  EXPECT_EQ(checkpoint_.undo, "");
+  EXPECT_EQ(UndoFileOf(*cut, *rows_).value(), "");
 }
 
 // A split changes only the range.
 TEST_F(RowCutTest, MetadataAloneIsRestored) {
   const auto cut = rows_->TakeCut({"d", {"m"}});
   ASSERT_TRUE(rows_->Write({{"m", "2"}}));
-  ASSERT_TRUE(cut->AddUndoFile(checkpoint_));
-  EXPECT_EQ(Dump(*Undo(rows_->View(), checkpoint_.undo).value()), "d1=a d2=b d3=c m=1");
+  std::string undo = UndoFileOf(*cut, *rows_).value();
+  EXPECT_EQ(Dump(*Undo(rows_->View(), undo).value()), "d1=a d2=b d3=c m=1");
 }
 
 TEST_F(RowCutTest, AnUndoFileIsReadInPieces) {
@@ -107,19 +97,16 @@ TEST_F(RowCutTest, ACutEndsWithItsEngine) {
   const auto cut = rows_->TakeCut({"d", {}});
   EXPECT_TRUE(rows_->HasCut(*cut));
   rows_.reset();
-  EXPECT_EQ(cut->AddUndoFile(checkpoint_).error(), Errc::kUnavailable);
+  EXPECT_EQ(UndoFileOf(*cut, *disk_.OpenRows(Key(0, 1)).value()).error(), Errc::kUnavailable);
 }
 
-TEST_F(RowCutTest, CutsGiveUpRatherThanRememberTooManyKeysTogether) {
+TEST_F(RowCutTest, ACutGivesUpRatherThanWriteAFileThatNoReaderAccepts) {
   const RowCutOptions options{"d", {}};
-  RowCut first(rows_->View(), options);
-  RowCut second(rows_->View(), options);
-  const RowBatch large{{"d" + std::string(std::size_t{20} << 20, 'k'), ""}};
-  EXPECT_TRUE(first.OnWrite(ChangesOf(large)));
-  EXPECT_FALSE(second.OnWrite(ChangesOf(large)));
-  EXPECT_EQ(second.AddUndoFile(checkpoint_).error(), Errc::kUnavailable);
-  EXPECT_TRUE(first.AddUndoFile(checkpoint_));
+  const auto cut = rows_->TakeCut(options);
+  const RowBatch large{{"d" + std::string(kMaxWrittenKeyBytes, 'k'), ""}};
+  cut->OnWrite(ChangesOf(large));
   EXPECT_EQ(*options.memory, 0U);
+  EXPECT_EQ(UndoFileOf(*cut, *rows_).error(), Errc::kUnavailable);
 }
 
 }  // namespace

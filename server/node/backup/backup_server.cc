@@ -32,8 +32,8 @@ RpcResponse CutGone() { return RefusalOf({Errc::kNotFound, "the cut is gone"}); 
 // an incremental backup of an idle shard does not read it.
 class CheckpointWithState final : public store::SnapshotSource {
  public:
-  CheckpointWithState(TransferSender::Files checkpoint, const AppliedState& state)
-      : checkpoint_(std::move(checkpoint)), state_(Encode(state)), files_(checkpoint_->files()) {
+  CheckpointWithState(TransferSender::Files checkpoint, std::string state)
+      : checkpoint_(std::move(checkpoint)), state_(std::move(state)), files_(checkpoint_->files()) {
     DECREE_CHECK(!std::ranges::contains(files_, kAppliedFile, &store::SnapshotFile::name));
     FileChecksum sum;
     sum.Add(state_);
@@ -53,10 +53,12 @@ class CheckpointWithState final : public store::SnapshotSource {
   std::vector<store::SnapshotFile> files_;
 };
 
-// The checkpoint holds at least what is applied now.
+// The checkpoint holds at least what is applied now. That of a cut may have been made already, and
+// holds at least what was applied at the cut.
 void OpenWithState(ReplicaHost& host, TransferSender::Done done,
                    std::shared_ptr<store::RowCut> cut = nullptr) {
-  const AppliedState state{host.context().facts().applied, host.context().facts().keys};
+  const AppliedState now{host.context().facts().applied, host.context().facts().keys};
+  const std::string state = cut ? cut->source_state() : Encode(now);
   auto add_state = [state, done = std::move(done)](const Result<TransferSender::Files>& files) {
     if (!files) return done(files.error());
     done(TransferSender::Files(std::make_shared<CheckpointWithState>(*files, state)));
@@ -67,8 +69,9 @@ void OpenWithState(ReplicaHost& host, TransferSender::Done done,
 }  // namespace
 
 // An opening flushes the rows: it takes the turn of a chunk, so that openings without end do no
-// more than moves may. Behind a fence, which takes the right to write, transactions wait for the
-// openings of all shards: those are not throttled, and are limited for each replica.
+// more than moves may. Only a client of release 0.7.0 sets a fence, which takes the right to write.
+// Transactions then wait for the openings of all shards: those are not throttled, and are limited
+// for each replica.
 bool BackupServer::Admit(const ReplicaHost& host, bool fenced) {
   const auto counts = [&](const auto& item) {
     return fenced ? item.second.key == host.key() : !item.second.fenced;

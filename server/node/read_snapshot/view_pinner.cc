@@ -1,5 +1,6 @@
 #include "server/node/read_snapshot/view_pinner.h"
 
+#include "kv/api/applied_file.h"
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/state/kv_rows.h"
@@ -30,7 +31,8 @@ std::shared_ptr<store::RowCut> ViewPinner::TakeCut() const {
   return rows_.TakeCut({store::DataKey(""),
                         {std::string(store::kFactsKey), std::string(store::kClockOffsetKey)},
                         context_.env().cut_memory(),
-                        compactor_.PinRows()});
+                        compactor_.PinRows(),
+                        Encode(AppliedState{kv_.facts().applied, kv_.facts().keys})});
 }
 
 bool ViewPinner::IsFenced() const {

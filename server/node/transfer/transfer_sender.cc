@@ -41,12 +41,7 @@ void TransferSender::Open(ReplicaId reader, Done done, std::shared_ptr<store::Ro
   auto frozen = context_.OnWorker([this, id, reader, pin](Result<Files> files) {
     OnCheckpoint(id, reader, pin, std::move(files));
   });
-  engine_.Checkpoint([frozen, cut = std::move(cut)](Result<Files> files) mutable {
-    if (const Status undo = files && cut ? cut->AddUndoFile(**files) : Status(); !undo) {
-      files = undo.error();
-    }
-    frozen(std::move(files));
-  });
+  cut ? cut->TakeCheckpoint(engine_, std::move(frozen)) : engine_.Checkpoint(std::move(frozen));
 }
 
 void TransferSender::OnCheckpoint(std::uint64_t id, ReplicaId reader, std::uint64_t pin,
