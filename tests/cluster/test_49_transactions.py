@@ -11,8 +11,6 @@ from credentials import with_tokens
 from harness import expect, wait_until
 from load import keys_of_every_shard, kv
 
-_FENCED = "--partial"  # Other backups take a read snapshot instead.
-
 
 def _addresses(nodes):
     return [(node.host, node.http) for node in nodes]
@@ -62,25 +60,17 @@ def test_adding_and_draining_a_node_fails_no_transaction(cluster):
 
 
 def test_a_backup_during_transfers_restores_to_the_total(cluster):
-    _back_up_during_transfers(cluster, lambda told: told["one_instant"])
-
-
-def test_a_fenced_backup_during_transfers_restores_to_the_total(cluster):
-    _back_up_during_transfers(cluster, lambda told: told["transactions_paused_ms"] > 0, _FENCED)
-
-
-def _back_up_during_transfers(cluster, is_as_expected, *flags):
-    """More shards than a node lends to a backup without a fence."""
+    """With all shards in reach, a partial backup holds one instant too."""
     node = cluster.first(64)
     bank = Bank(_addresses([node]), threads=4, accounts=64, timeout_s=20).open(node)
     acknowledged = {}
     with bank:
-        for name in ("first", "second", "third"):
+        for name, flags in (("first", []), ("second", ["--partial"]), ("third", [])):
             _await_transfers(bank, 30)
             directory = cluster.path(f"backups/{name}")
             acknowledged[directory] = bank.committed()
             told = take_backup(cluster, directory, *flags)
-            expect(told["whole_transactions"] and is_as_expected(told), f"{told}")
+            expect(told["whole_transactions"] and told["one_instant"], f"{told}")
         _await_transfers(bank, 30)
     bank.close(node)
     expect(not bank.failures + bank.complaints, f"{bank.failures} {bank.complaints[:3]}")
@@ -111,38 +101,6 @@ def test_a_backup_takes_a_new_cut_when_it_resumes_or_a_node_dies(cluster):
     _expect_restored_whole(cluster, bank, directory, acknowledged)
 
 
-def _backup_waiting_for_a_lock(cluster, lifetime_ms):
-    """The process, and a function that tries a transfer."""
-    node = cluster.first(4)
-    keys = _keys_by_shard(node, 4)
-    prepare(cluster, 0, keys[0], home=3, lifetime_ms=lifetime_ms)
-    transfer = json.dumps({"ops": [{"op": "add", "key": keys[s], "delta": 1} for s in (1, 2)]})
-
-    def status_of_a_transfer():
-        return node.call("POST", "/v1/batch?timeout=1s", transfer.encode()).status
-    backup = start_backup(cluster, cluster.path("backup"), arrived=None, flags=[_FENCED])
-    wait_until("transfers are paused", lambda: status_of_a_transfer() == 429, 30)
-    expect(node.call("PUT", kv(keys[1]), b"5").status in (200, 201), "plain writes go on")
-    return backup, status_of_a_transfer
-
-
-def test_the_fences_of_a_stalled_backup_expire(cluster):
-    backup, status_of_a_transfer = _backup_waiting_for_a_lock(cluster, 8000)
-    backup.send_signal(signal.SIGSTOP)
-    wait_until("transfers go on", lambda: status_of_a_transfer() == 200, 30)
-    backup.send_signal(signal.SIGCONT)
-    out, error = backup.communicate(timeout=120)
-    expect(backup.returncode == 0 and json.loads(out)["records"] == 2, f"{out!r} {error!r}")
-
-
-def test_an_interrupted_backup_lifts_its_fences(cluster):
-    backup, status_of_a_transfer = _backup_waiting_for_a_lock(cluster, 3_600_000)
-    backup.send_signal(signal.SIGINT)
-    _, error = backup.communicate(timeout=60)
-    expect(backup.returncode == 130, f"interrupted: {backup.returncode} {error!r}")
-    expect(status_of_a_transfer() == 200, "the fences are lifted before they expire")
-
-
 def test_a_backup_that_waits_for_a_lock_lets_other_transfers_pass(cluster):
     node = cluster.first(4)
     keys = _keys_by_shard(node, 4)
@@ -151,11 +109,19 @@ def test_a_backup_that_waits_for_a_lock_lets_other_transfers_pass(cluster):
     wait_until("a pause has ended", lambda: b"\ndecree_read_snapshot_pauses_total 0\n" not in
                node.call("GET", "/metrics").body, 30)
     transfer = json.dumps({"ops": [{"op": "add", "key": keys[s], "delta": 1} for s in (1, 2)]})
-    answer = node.call("POST", "/v1/batch?timeout=20s", transfer.encode(), timeout=30)
-    expect(answer.status == 200 and backup.poll() is None, f"{answer}")
+
+    def expect_a_transfer_passes(when):
+        answer = node.call("POST", "/v1/batch?timeout=20s", transfer.encode(), timeout=30)
+        expect(answer.status == 200, f"{when}: {answer}")
+    expect_a_transfer_passes("while the backup waits")
+    expect(backup.poll() is None, "the backup has not waited")
+    backup.send_signal(signal.SIGSTOP)
+    expect_a_transfer_passes("while the backup is stalled")
+    backup.send_signal(signal.SIGCONT)
     backup.send_signal(signal.SIGINT)
     _, error = backup.communicate(timeout=60)
     expect(backup.returncode == 130, f"interrupted: {backup.returncode} {error!r}")
+    expect_a_transfer_passes("after an interrupt")
 
 
 def _backup_as(cluster, role, name, *flags):
@@ -169,16 +135,9 @@ def _backup_as(cluster, role, name, *flags):
 def test_a_backup_of_one_instant_needs_only_the_role_read(cluster):
     with_tokens(cluster)
     for role in ("reader", "writer"):
-        told = _backup_as(cluster, role, f"snapshot-{role}")
-        expect(told == (True, False, False), f"the {role} takes a snapshot: {told}")
-
-
-def test_a_fence_needs_the_role_write(cluster):
-    with_tokens(cluster)
-    told = _backup_as(cluster, "writer", "fenced", _FENCED)
-    expect(told == (True, True, False), f"a writer pauses transactions: {told}")
-    told = _backup_as(cluster, "reader", "unfenced", _FENCED)
-    expect(told == (False, False, True), f"a reader cannot, and is warned: {told}")
+        for flags in ([], ["--partial"]):
+            told = _backup_as(cluster, role, f"snapshot-{role}{''.join(flags)}", *flags)
+            expect(told == (True, False, False), f"the {role} takes a snapshot: {flags} {told}")
 
 
 def test_a_frozen_shard_outlives_the_move_of_its_replica(cluster):

@@ -235,9 +235,9 @@ def test_an_export_keeps_a_snapshot_alive_while_its_output_blocks(cluster):
     wait_until("it expires", lambda: _metric(node, "decree_read_snapshots") == 0, 60)
 
 
-def test_a_backup_says_that_it_holds_no_single_instant(cluster):
+def test_a_backup_of_a_healthy_cluster_holds_one_instant(cluster):
     node = cluster.first(2)
-    for name, flags, cause in (("a", [], None), ("b", ["--partial"], b"without --partial")):
-        said = run(cluster, "backup", *flags, cluster.path(name), node=node).stderr
-        expect((b"no single instant" in said) == bool(cause) and (cause or b"") in said, f"{said}")
+    for name, flags in (("a", []), ("b", ["--partial"])):
+        done = run(cluster, "-o", "json", "backup", *flags, cluster.path(name), node=node)
+        expect(json.loads(done.stdout)["one_instant"] and b"instant" not in done.stderr, f"{done}")
     expect(b"one instant" in b" ".join(run(cluster, "help", "backup").stdout.split()), "the help")

@@ -25,21 +25,22 @@ struct CopyRequest {
 struct CopyReport {
   std::uint64_t bytes_read = 0;         // from nodes
   bool whole_transactions = true;       // false: the backup may hold a part of a transaction
-  std::chrono::milliseconds paused{0};  // transactions, in total
+  std::chrono::milliseconds paused{0};  // writes, in total
   std::map<std::uint32_t, std::string> refusals;  // why responding nodes gave no copy, by shard
   bool one_instant = false;                       // all shards are of the same
-  bool instant_missed = false;                    // although the cluster can give one
+  bool instant_missed = false;                    // never set
   DamagedShards damaged;                          // the backup holds none of these files
   ShardGaps gaps;
   std::uint64_t frozen_ms = 0;  // by this machine's clock; the backup holds no later write
 };
 
-// Copies every shard into the sink, and starts again if one splits meanwhile.
+// Copies every shard into the sink, all as of one instant, or fails. It tries again by itself if a
+// shard splits or a node fails. Only a partial backup settles for less than one instant.
 Result<CopyReport> CopyCluster(const CopyRequest& request, BackupSink& sink,
                                client::NodeCaller& calls, const Client& db);
 
 struct BackupRequest {
-  BackupOptions options;                                // only `directory`, `base` and `full`
+  BackupOptions options;                                // `directory`, `base`, `full`, `store`
   bool partial = false;                                 // shards without a quorum are no error
   std::chrono::milliseconds timeout = kDefaultTimeout;  // of reading the shard map
   ProgressSink progress = IgnoreProgress;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <chrono>
 #include <set>
 #include <thread>
 #include <tuple>
@@ -15,16 +16,14 @@
 namespace decree::bulk {
 namespace {
 
-constexpr std::chrono::milliseconds kMapTimeout{2000};
 constexpr std::uint64_t kSlotMs = 2000;
 constexpr std::uint64_t kOpenMs = 15'000;  // it flushes
 // A flush may queue behind those of other large shards on a slow disk, and reports no progress.
-constexpr std::uint64_t kUnfencedOpenMs = 300'000;
+constexpr std::uint64_t kSlowOpenMs = 300'000;
 constexpr std::chrono::seconds kOpenProbeInterval{1};
 constexpr std::uint64_t kProbeOpenMs = 5000;
 constexpr std::uint64_t kReadMs = 10'000;
 constexpr auto kFreezePause = std::chrono::milliseconds(50);
-constexpr auto kReopenPause = std::chrono::milliseconds(200);
 constexpr int kBusyTries = 25;  // of an opening, then another replica is asked
 constexpr int kReadTries = 3;   // of a piece that did not come, or not whole
 constexpr std::size_t kHashBytes = 8;
@@ -96,7 +95,7 @@ RpcResponse CallWhileResponsive(client::NodeCaller& calls, NodeId node, const Rp
 
 // A follower is a moment behind its leader.
 RpcResponse OpenOn(client::NodeCaller& calls, ShardAtDepth shard, NodeId node,
-                   const BackupOpen& open, std::uint64_t timeout_ms = kUnfencedOpenMs) {
+                   const BackupOpen& open, std::uint64_t timeout_ms = kSlowOpenMs) {
   const bool short_wait = timeout_ms <= kOpenMs;
   const RpcRequest request = MakeCall<Method::kBackupOpen>(shard.id, timeout_ms, open, shard.depth);
   RpcResponse response;
@@ -125,48 +124,30 @@ Result<std::string> Unpack(std::string body) {
 
 }  // namespace
 
-Result<std::unique_ptr<FrozenFiles>> FrozenFiles::OpenWithin(client::NodeCaller& calls,
-                                                             ShardAtDepth shard,
-                                                             SourceChoice choice,
-                                                             std::chrono::seconds timeout) {
-  const auto deadline = std::chrono::steady_clock::now() + timeout;
-  while (true) {
-    const auto map = calls.FetchMap(kMapTimeout);
-    Result<std::unique_ptr<FrozenFiles>> frozen =
-        map ? Open(calls, **map, shard, choice) : map.error();
-    if (frozen || IsFinal(frozen.error()) || frozen.error() == Errc::kCorruption) return frozen;
-    if (Interrupted()) return GivenUp();
-    if (std::chrono::steady_clock::now() > deadline) return frozen;
-    std::this_thread::sleep_for(kReopenPause);
-  }
-}
-
 Result<std::unique_ptr<FrozenFiles>> FrozenFiles::Open(client::NodeCaller& calls,
                                                        const ShardMap& map, ShardAtDepth shard,
-                                                       SourceChoice choice) {
+                                                       NodeId wanted, FailedSources& failed) {
   const ShardEntry* entry = map.Find(shard.id);
   if (entry == nullptr) return Error(Errc::kNotFound, "unknown shard " + ToString(shard.id));
-  const auto barrier = AskLeader(calls, shard, NodesOf(*entry, *choice.failed));
+  const auto barrier = AskLeader(calls, shard, NodesOf(*entry, failed));
   if (!barrier) return barrier.error();
-  const std::vector<NodeId> nodes = NodesOf(*entry, *choice.failed, choice.wanted, barrier->leader);
-  BackupOpen open{barrier->slot};
-  if (choice.cut_only) open.cut.push_back(kNewCut);
+  const std::vector<NodeId> nodes = NodesOf(*entry, failed, wanted, barrier->leader);
+  const BackupOpen open{barrier->slot};
   Error last;
   for (const NodeId node : nodes) {
     // A node with a hanging disk still responds, so only the last candidate gets minutes.
-    const bool short_wait = choice.fenced || node != nodes.back();
+    const bool short_wait = node != nodes.back();
     const RpcResponse response =
-        OpenOn(calls, shard, node, open, short_wait ? kOpenMs : kUnfencedOpenMs);
-    if (IsStalled(response)) choice.failed->Add(node);
-    if (response.code == Errc::kCorruption)
-      choice.failed->AddRefusal(node, shard.id, response.detail);
+        OpenOn(calls, shard, node, open, short_wait ? kOpenMs : kSlowOpenMs);
+    if (IsStalled(response)) failed.Add(node);
+    if (response.code == Errc::kCorruption) failed.AddRefusal(node, shard.id, response.detail);
     auto frozen = DecodeResponse<Method::kBackupOpen>(response);
     if (response.code == Errc::kOk && frozen) {
       return std::unique_ptr<FrozenFiles>(new FrozenFiles(calls, shard, node, std::move(*frozen)));
     }
     last = ToError(response);
   }
-  if (const auto other = FindUndamaged(map, shard.id, *choice.failed); !other) return other.error();
+  if (const auto other = FindUndamaged(map, shard.id, failed); !other) return other.error();
   return Error(Errc::kUnavailable, "cannot open a snapshot of shard " + ToString(shard.id) +
                                        " on any replica: " + last.ToString());
 }

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <atomic>
-#include <chrono>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -16,9 +15,6 @@
 #include "kv/api/backup.h"
 
 namespace decree::bulk {
-
-// An election takes a second, a move's switch less: a shard that gives nothing for so long is down.
-inline constexpr std::chrono::seconds kShardOpenTimeout{30};
 
 // The shards whose files a node could not read, or sent with a wrong checksum.
 using DamagedShards = std::map<NodeId, std::set<ShardId>>;
@@ -73,25 +69,14 @@ class FailedSources {
   Refusals refusals_;
 };
 
-// Where to freeze a shard: on `wanted` if it has a replica, else rather on a follower than on the
-// leader, and on a `failed` node only if nobody else will.
-struct SourceChoice {
-  NodeId wanted;
-  std::shared_ptr<FailedSources> failed = std::make_shared<FailedSources>();
-  bool cut_only = false;  // take a cut (kv/api/backup.h), whose files come with OpenCut
-  bool fenced = false;    // transactions are paused, so a slow flush is not awaited
-};
-
 class FrozenFiles {
  public:
-  // On a replica that holds everything acknowledged before the call. kConflict: the shard has
-  // split. kCorruption: all its voters are damaged.
+  // On a replica that holds everything acknowledged before the call. It prefers `wanted`, then a
+  // follower, and uses a `failed` node only if no other will do. kConflict: the shard has split.
+  // kCorruption: all its voters are damaged.
   static Result<std::unique_ptr<FrozenFiles>> Open(client::NodeCaller& calls, const ShardMap& map,
-                                                   ShardAtDepth shard, SourceChoice choice);
-  // Repeats Open with the newest map until `timeout` has passed.
-  static Result<std::unique_ptr<FrozenFiles>> OpenWithin(client::NodeCaller& calls,
-                                                         ShardAtDepth shard, SourceChoice choice,
-                                                         std::chrono::seconds timeout);
+                                                   ShardAtDepth shard, NodeId wanted,
+                                                   FailedSources& failed);
   // On that node, which needs no quorum for it. Waits while the node is busy. kBusy: its replica
   // has not reached the slot.
   static Result<std::unique_ptr<FrozenFiles>> OpenStale(client::NodeCaller& calls,
@@ -112,7 +97,7 @@ class FrozenFiles {
   static Status CheckLeader(client::NodeCaller& calls, const ShardMap& map, ShardAtDepth shard);
   ~FrozenFiles();
 
-  // Once, and before `files` is used. kCorruption: the replica is damaged.
+  // Once after OpenPinned, and before `files` is used. kCorruption: the replica is damaged.
   Status OpenCut();
 
   NodeId node() const { return node_; }

@@ -6,6 +6,7 @@
 #include "client/backup/copy/frozen_files.h"
 #include "client/bulk/backup_threads.h"
 #include "client/bulk/progress.h"
+#include "kv/api/command.h"
 #include "kv/api/split.h"
 
 namespace decree::bulk {
@@ -67,28 +68,29 @@ Result<ShardMap> FetchReachableMap(client::NodeCaller& calls) {
   return map;
 }
 
-Result<ShardSurvey> SurveyShards(client::NodeCaller& calls, const ShardMap& reachable) {
+Result<std::set<std::uint32_t>> FindLeaderlessShards(client::NodeCaller& calls,
+                                                     const ShardMap& reachable) {
   const std::vector<ShardAtDepth> all = reachable.ranges().All();
-  ShardSurvey survey{reachable, {}};
+  std::set<std::uint32_t> leaderless;
   const auto shards = static_cast<std::uint32_t>(all.size());
-  for (std::uint32_t shard = 0; shard < shards; ++shard) survey.leaderless.insert(shard);
+  for (std::uint32_t shard = 0; shard < shards; ++shard) leaderless.insert(shard);
   std::mutex mutex;
-  for (int round = 0; round < kSurveyRounds && !survey.leaderless.empty(); ++round) {
+  for (int round = 0; round < kSurveyRounds && !leaderless.empty(); ++round) {
     if (round > 0) std::this_thread::sleep_for(kSurveyPause);
-    const std::set<std::uint32_t> open = survey.leaderless;
+    const std::set<std::uint32_t> open = leaderless;
     const auto ask = [&](std::uint32_t shard) -> Status {
       if (Interrupted()) return GivenUp();
       if (!open.contains(shard)) return {};
-      const Status led = FrozenFiles::CheckLeader(calls, survey.reachable, all[shard]);
+      const Status led = FrozenFiles::CheckLeader(calls, reachable, all[shard]);
       if (!led) return led.error() == Errc::kUnavailable ? Status() : led;
       const std::lock_guard lock(mutex);
-      survey.leaderless.erase(shard);
+      leaderless.erase(shard);
       return {};
     };
     const Status asked = ForEachShard(shards, kSurveyThreads, ask);
     if (!asked) return asked.error();
   }
-  return survey;
+  return leaderless;
 }
 
 }  // namespace decree::bulk

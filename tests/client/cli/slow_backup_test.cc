@@ -3,9 +3,10 @@
 
 #include <atomic>
 
-#include "client/backup/copy/backup.h"
-#include "client/cli/temp_dir.h"
+#include "client/backup/copy/shard_copier.h"
+#include "client/backup/copy/survivor_cut.h"
 #include "client/src/transport/node_calls.h"
+#include "tests/client/cli/reading_sink.h"
 #include "tests/client/fake_server.h"
 
 namespace decree::bulk {
@@ -30,14 +31,12 @@ class SlowBackupTest : public ::testing::Test {
   }
   RpcResponse Answer(Method method) {
     if (method == Method::kGetMap) return Server::Ok(Encode(server_.OneNodeMap(1)));
-    if (method == Method::kBackupOpen) return Server::Ok(Encode(FrozenShard{7, {{"1.sst", 1}}}));
+    if (method == Method::kBackupOpen && touched_id_ != 7)
+      return Server::Ok(Encode(FrozenShard{7, {{"1.sst", 1}}}));
     if (method == Method::kBackupRead) return {.code = Errc::kNotFound};
     if (method == Method::kBackupSlot && open_timeout_ms_ == 0)
       return Server::Ok(Encode(BackupSlot{}));
-    return {.code = Errc::kUnauthorized};  // forbids a fence, and ends a second attempt
-  }
-  bool Open(const SourceChoice& choice) {
-    return FrozenFiles::Open(calls_, server_.OneNodeMap(1), {}, choice).has_value();
+    return {.code = Errc::kUnauthorized};  // ends a second try
   }
 
   std::atomic<Method> slow_ = Method::kBackupOpen;
@@ -50,7 +49,8 @@ class SlowBackupTest : public ::testing::Test {
 };
 
 TEST_F(SlowBackupTest, AFlushMayTakeMinutesWhileItsNodeResponds) {
-  EXPECT_TRUE(Open({}));
+  FailedSources failed;
+  EXPECT_TRUE(FrozenFiles::Open(calls_, server_.OneNodeMap(1), {}, {}, failed));
   EXPECT_GT(open_timeout_ms_, 120'000U);
 }
 
@@ -61,21 +61,13 @@ TEST_F(SlowBackupTest, AnUnreachableNodeIsNotAwaited) {
   EXPECT_EQ(files.error(), Errc::kUnavailable) << "a timeout would be kOutcomeUnknown";
 }
 
-TEST_F(SlowBackupTest, PausedTransactionsDoNotWaitForMinutes) {
+TEST_F(SlowBackupTest, FilesAreKeptOpenWhileTheyAreCopied) {
   slow_ = Method::kBackupRead;
-  EXPECT_TRUE(Open({.fenced = true}));
-  EXPECT_LE(open_timeout_ms_, 15'000U);
-}
-
-TEST_F(SlowBackupTest, ABackupWithoutAFenceKeepsItsFilesOpen) {
-  slow_ = Method::kBackupRead;
-  const auto directory = cli::TempDir::Make("decree-slow-backup-test");
-  ClientOptions options;
-  options.endpoints = {server_.address()};
-  const Client db = Client::Connect(options).value();
-  BackupRequest request{{.directory = directory->path() + "/backup"}};
-  request.partial = true;
-  EXPECT_FALSE(BackUp(request, calls_, db));
+  test::ReadingSink sink;
+  CopyState state{.map = server_.OneNodeMap(1), .shards = {{}}, .wanted = {{}}};
+  const ProgressSink progress = IgnoreProgress;
+  SurvivorCut cut(calls_, state, {});
+  EXPECT_FALSE(ShardCopier(sink, state, progress).Copy(cut));
   EXPECT_EQ(touched_id_, 7U);
 }
 
