@@ -306,7 +306,7 @@
       "a backup returns keys of the other half (X20)")                                            \
   BUG(LOCATION_CLOCK_TRUSTED, "test", "client/backup/location/repository.cc",                     \
       "a backup is written or pruned although the clocks differ")                                 \
-  BUG(BACKUP_BURIES_OTHER_CLUSTER, "test", "client/backup/location/upload.cc",                    \
+  BUG(BACKUP_BURIES_OTHER_CLUSTER, "test", "client/backup/location/ownership.cc",                 \
       "a cluster backs up onto another's backups without --take-over")                            \
   BUG(BACKUP_BUILDS_ON_OLD_INDEX, "test", "client/backup/location/upload.cc",                     \
       "a backup builds on an index that is not the newest")                                       \
@@ -314,12 +314,40 @@
       "a backup builds on an index that was stored after its deadline")                           \
   BUG(BACKUP_REUSES_MISSING_PACK, "test", "client/backup/location/upload.cc",                     \
       "a backup builds on an index whose packs are missing")                                      \
-  BUG(BACKUP_COMMITS_LATE, "test", "client/backup/location/upload.cc",                            \
+  BUG(BACKUP_COMMITS_LATE, "test", "client/backup/location/commit.cc",                            \
       "a backup commits after more than 12 hours")                                                \
-  BUG(BACKUP_TRUSTS_STORE, "test", "client/backup/location/upload.cc",                            \
+  BUG(BACKUP_TRUSTS_STORE, "test", "client/backup/location/commit.cc",                            \
       "a backup commits although the store has lost one of its packs")                            \
   BUG(BACKUPS_SORT_BY_CLOCK, "test", "client/backup/location/upload.cc",                          \
       "a backup from a clock that was ahead stays the newest")                                    \
+  BUG(MISSING_LOCATION_IS_EMPTY, "test", "client/backup/location/ownership.cc",                   \
+      "a successor claims a location that was never created (B3)")                                \
+  BUG(CLAIM_IGNORES_HEARTBEAT, "test", "client/backup/location/ownership.cc",                     \
+      "a successor displaces a running owner (B2)")                                               \
+  BUG(CLAIM_COUNTS_OUTAGE, "test", "client/backup/location/ownership.cc",                         \
+      "an outage of the location counts as its owner's silence (B2)")                             \
+  BUG(CLAIM_IGNORES_RIVAL, "test", "client/backup/location/ownership.cc",                         \
+      "two clusters confirm one generation (B2)")                                                 \
+  BUG(FORMER_OWNER_COMMITS, "test", "client/backup/location/owner.cc",                            \
+      "a backup succeeds after another cluster has claimed the location (B2)")                    \
+  BUG(BACKUPS_SORT_BY_TIME_ALONE, "test", "client/backup/location/repository.cc",                 \
+      "a former owner's late commit is the newest backup (B2)")                                   \
+  BUG(RETENTION_GOES_BY_CLUSTER, "test", "client/backup/location/prune.cc",                       \
+      "each generation of a store keeps a backup of each day (B1)")                               \
+  BUG(TAKE_OVER_IGNORES_PRUNE, "test", "client/backup/location/take_over.cc",                     \
+      "a take-over names packs that a prune is deleting (B1)")                                    \
+  BUG(PACKS_NOT_REREAD, "test", "client/backup/location/reread.cc",                               \
+      "later backups reuse a damaged pack (B5)")                                                  \
+  BUG(DAMAGE_NOT_RECORDED, "test", "client/backup/location/reread.cc",                            \
+      "a backup with a damaged pack is listed as intact (B5)")                                    \
+  BUG(BACKUP_FORGETS_FAILED_ATTEMPT, "test", "client/backup/location/upload.cc",                  \
+      "each attempt at a backup uploads everything again (B6)")                                   \
+  BUG(BACKUP_KEEPS_DISCARDED_PACK, "test", "client/backup/location/unfinished.cc",                \
+      "a backup commits although a prune has deleted its notes (B6)")                             \
+  BUG(PRUNE_IGNORES_RESERVATION, "test", "client/backup/location/unfinished.cc",                  \
+      "a prune discards packs of a backup that is committing (B6)")                               \
+  BUG(PRUNE_KEEPS_FIRST_PACK_ONLY, "test", "client/backup/location/prune.cc",                     \
+      "a prune deletes all packs of a file but the first")                                        \
   BUG(PRUNE_TAKES_BASE, "test", "client/backup/location/prune.cc",                                \
       "an index goes before its successor has been stored for a day")                             \
   BUG(PRUNE_TRUSTS_DAMAGED_SUCCESSOR, "test", "client/backup/location/prune.cc",                  \

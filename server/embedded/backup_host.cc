@@ -97,7 +97,7 @@ Result<bulk::LocationBackupReport> BackupHost::BackUp(const bulk::Repository& re
   const std::uint64_t time_ms = report->index.id.time_ms;
   Update([time_ms](node::BackupState& state) { state.time_ms = time_ms; });
   if (!report->base_status) {
-    Log(LogLevel::kWarn, "made a full backup, because the previous one is damaged: " +
+    Log(LogLevel::kWarn, "stored the damaged files of the previous backup again: " +
                              report->base_status.error().detail());
   }
   Log(LogLevel::kInfo, "stored the backup of " + FormatRfc3339(time_ms) + " at " +

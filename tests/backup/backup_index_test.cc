@@ -15,7 +15,13 @@ BackupIndex ExampleIndex(const ObjectCipher& cipher = {}) {
                         kPackBytes + 3,
                         11,
                         {{{{1, 2}, 0}, 0, whole + tag, 12}, {{{1, 2}, 1}, 9, 3 + tag, 13}}};
-  return {{5000, 5000, 77, {1, 2}}, 4000, true, {{0, 1, 3, {large, {"LOCK", 0, 14, {}}}}}, 3000};
+  return {{5000, 5000, 77, {1, 2}, 6, 88},
+          4000,
+          true,
+          {{0, 1, 3, {large, {"LOCK", 0, 14, {}}}}},
+          3000,
+          {88, 6, "settings"},
+          2000};
 }
 
 // Gives the object the checksum of its changed content.
@@ -26,7 +32,8 @@ std::string Resealed(std::string object) {
 
 TEST(ObjectNameTest, NamesRoundTrip) {
   for (const BackupId& id :
-       {BackupId{}, BackupId{1'800'000'000'000, 1'800'000'000'000, 1, {2, 3}},
+       {BackupId{}, BackupId{5, 4, 3, {2, 1}, 1, 0}, BackupId{0, 0, 0, {}, kMaxGeneration, 7},
+        BackupId{1'800'000'000'000, 1'800'000'000'000, 1, {2, 3}},
         BackupId{999'999'999'999'998, 0, UINT64_MAX, {UINT64_MAX, UINT64_MAX}}}) {
     EXPECT_EQ(BackupId::FromName(id.Name()), id) << id.Name();
   }
@@ -42,6 +49,16 @@ TEST(ObjectNameTest, TheNewestIndexSortsFirst) {
     EXPECT_LT(newer, older);
     older = newer;
   }
+}
+
+TEST(ObjectNameTest, GenerationsSortBeforeTimes) {
+  std::string older = BackupId{999'999'999'999'998, 0, 0, {}}.Name();
+  for (const std::uint64_t generation : {std::uint64_t{1}, std::uint64_t{16}, kMaxGeneration}) {
+    const std::string newer = BackupId{100 / generation, 0, 1, {}, generation, generation}.Name();
+    EXPECT_LT(newer, older);
+    older = newer;
+  }
+  EXPECT_FALSE(BackupId::FromName(BackupId{0, 0, 0, {}, kMaxGeneration + 1}.Name()));
 }
 
 TEST(ObjectNameTest, OtherSpellingsAreForeign) {
@@ -96,7 +113,7 @@ TEST(BackupIndexTest, ARenamedIndexIsRefused) {
 
 TEST(BackupIndexTest, ANewerFormatIsNoDamage) {
   std::string object = EncodeIndex(ExampleIndex(), {});
-  object[8] = 2;
+  object[8] = 3;
   const auto read = DecodeIndex(ExampleIndex().id, Resealed(object), {});
   EXPECT_EQ(CodeOf(read), Errc::kImpossible);
   EXPECT_THAT(MessageOf(read), HasSubstr("a newer Decree"));

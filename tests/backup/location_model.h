@@ -47,21 +47,33 @@ class LocationModel {
     backups_[name] = std::move(backup);
   }
 
-  void OnCommitted(const BackupId& id, bool took_over) {
+  void OnConfirmed(const std::string& name, bool takes_over, Step began) {
+    const std::size_t at = name.find('-') + 1;
+    const std::uint64_t generation = ParseHex64(name.substr(at, 16)).value();
+    const std::uint64_t cluster = ParseHex64(name.substr(at + 17, 16)).value();
+    bool follows_other = false;
+    for (const auto& [other_generation, other] : claims_) {
+      if (other.cluster == cluster) follows_other = false;
+      if (other.cluster != cluster && other.confirmed < began) follows_other = true;
+    }
+    Expect(takes_over || !follows_other, name + " buries another cluster's backups");
+    const auto claim = claims_.try_emplace(generation, cluster, NextStep()).first;
+    Expect(claim->second.cluster == cluster, name + " is the second claim of its generation");
+  }
+
+  void OnCommitted(const BackupId& id) {
     const std::string name = id.Name();
     Backup& backup = backups_.at(name);
     backup.committed = true;
-    bool follows_any = false;
-    bool follows_own = false;
     for (const auto& [other_name, other] : backups_) {
       const bool earlier = other.stored < backup.began;
-      follows_any |= earlier;
-      follows_own |= other_name != name && other.id.cluster == id.cluster;
       Expect(!earlier || name < other_name || !clock_is_sound_,
              std::string(name).append(" sorts behind the earlier ").append(other_name));
     }
-    Expect(took_over || follows_own || !follows_any || !clock_is_sound_,
-           name + " buries another cluster's backups");
+    for (const auto& [generation, claim] : claims_) {
+      Expect(generation <= id.generation || claim.confirmed > backup.stored,
+             name + " of a former owner has succeeded");
+    }
     CheckReadable(name, backup);
   }
 
@@ -99,7 +111,7 @@ class LocationModel {
     const Backup* best = nullptr;
     for (const auto& [name, backup] : backups_) {
       if (!Exists(name) || backup.id.time_ms > at_ms.value_or(kNever)) continue;
-      if (best == nullptr || backup.id.order_ms > best->id.order_ms) best = &backup;
+      if (best == nullptr || backup.Rank() > best->Rank()) best = &backup;
     }
     if (best == nullptr) return Expect(CodeOf(chosen) == Errc::kNotFound, "chose from nothing");
     Expect(chosen ? chosen->id == best->id : lost_.contains(best->id.Name()),
@@ -126,8 +138,10 @@ class LocationModel {
       if (backup.committed && backup.punctual && HasPacks(backup)) days.insert(backup.Day());
     }
     for (const std::string& pack : bucket_.Names(kPackFolder)) {
-      Expect(needed.contains(pack), pack + " is garbage, but stays");
+      Expect(needed.contains(pack.substr(0, pack.find(kDamageSuffix))),
+             pack + " is garbage, but stays");
     }
+    Expect(bucket_.Names("unfinished/").empty(), "a note or a reservation stays");
   }
 
   void Expect(bool holds, const std::string& otherwise) {
@@ -148,9 +162,13 @@ class LocationModel {
     bool committed = false;  // its writer reported success
     bool punctual = false;   // by the clock of the store, it took at most 12 hours
 
-    std::pair<std::uint64_t, std::uint64_t> Day() const {
-      return {id.cluster, id.time_ms / kDayMs};
-    }
+    std::pair<std::uint64_t, std::uint64_t> Day() const { return {id.store, id.time_ms / kDayMs}; }
+    std::pair<std::uint64_t, std::uint64_t> Rank() const { return {id.generation, id.order_ms}; }
+  };
+
+  struct Confirmation {
+    std::uint64_t cluster = 0;
+    Step confirmed = 0;
   };
 
   bool Exists(const std::string& name) const { return bucket_.objects.contains(name); }
@@ -190,6 +208,7 @@ class LocationModel {
   const Process reader_;
   std::map<std::string, Backup> backups_;  // all whose index was ever stored, the newest first
   std::map<std::string, Step> lost_;       // objects that the test has damaged
+  std::map<std::uint64_t, Confirmation> claims_;  // by generation
   Step step_ = 0;
   bool clock_is_sound_ = true;
   std::string violation_;

@@ -63,7 +63,8 @@ TEST_F(PruneTest, TheNewestStaysForEver) {
   EXPECT_EQ(CodeOf(Prune(repository_, {.keep_all = std::chrono::hours(23)})),
             Errc::kInvalidArgument);
   ASSERT_TRUE(Prune(repository_, kOneDay));
-  EXPECT_THAT(bucket_.objects, SizeIs(2));
+  EXPECT_THAT(Indexes(), SizeIs(1));
+  EXPECT_THAT(Packs(), SizeIs(1));
   EXPECT_TRUE(Restores(newest, new_));
 }
 

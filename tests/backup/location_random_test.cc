@@ -76,6 +76,7 @@ class LocationRun {
     Process process;
     LocationModel::PruneFacts facts;
     Files files;
+    bool takes_over = false;
     bool crashed = false;
     bool found_object = false;  // of the running request
   };
@@ -107,6 +108,7 @@ class LocationRun {
     const std::vector<std::string> names = Objects();
     if (names.empty()) return;
     const std::string& name = names[random_.Below(names.size())];
+    if (name.starts_with(kOwnerFolder)) return;
     if (name.starts_with(kPackFolder)) {
       bucket_.objects.erase(name);
     } else {
@@ -120,7 +122,8 @@ class LocationRun {
     ChangeClocks();
     if (random_.Chance(faults_.damage)) Damage();
     scheduler_.Start([this] {
-      Actor actor{Process(bucket_, cipher_, random_.Next()), {.began = model_.NextStep()}};
+      Actor actor{Process(bucket_, cipher_, random_.Next(), pack_bytes_),
+                  {.began = model_.NextStep()}};
       const std::int64_t own_ms = random_.Chance(faults_.own_clocks) ? DrawClockError() : 0;
       actor.process.skew_ms = [this, own_ms] { return own_ms - store_ahead_ms_; };
       MemoryStore& store = *actor.process.store;
@@ -146,19 +149,22 @@ class LocationRun {
     ChangeFiles();
     actor.files = files_;
     const bool stranger = random_.Chance(0.1);
-    const UploadOptions options{stranger ? 3 - cluster_ : cluster_, random_.Chance(0.1),
-                                random_.Chance(0.3)};
+    const UploadOptions options{stranger ? 3 - cluster_ : cluster_,
+                                random_.Chance(0.1),
+                                random_.Chance(0.3),
+                                {.id = one_store_ ? 7U : 0U}};
+    actor.takes_over = options.take_over;
     const std::int64_t ahead_ms = random_.Chance(faults_.own_clocks) ? DrawClockError() : 0;
     const auto index = BackUp(actor.process.repository, actor.files, options, ahead_ms);
     if (!index || actor.crashed) return;
     ++commits_;
-    cluster_ = options.cluster;
-    model_.OnCommitted(index->id, options.take_over);
+    model_.OnCommitted(index->id);
   }
 
   void RunPrune(Actor& actor) {
     actor.facts.retention = {std::chrono::hours(random_.Chance(0.7) ? 24 : 48),
-                             std::chrono::days(random_.Between(0, 5)), random_.Chance(0.4)};
+                             std::chrono::days(random_.Between(0, 5)), random_.Chance(0.4),
+                             random_.Chance(0.3)};
     (void)Prune(actor.process.repository, actor.facts.retention);
   }
 
@@ -189,9 +195,13 @@ class LocationRun {
     if (request == Request::kPut && name.starts_with(kIndexFolder)) {
       model_.OnIndexStored(name, actor.files, actor.facts.began);
     }
+    if (request == Request::kPut && name.ends_with("-confirmed")) {
+      model_.OnConfirmed(name, actor.takes_over, actor.facts.began);
+      cluster_ = name.ends_with("1-confirmed") ? 1 : 2;
+    }
     const bool pack_write = request == Request::kPut && name.starts_with(kPackFolder);
     if (pack_write && random_.Chance(faults_.errors)) bucket_.objects.erase(name);  // yet confirmed
-    if (request == Request::kDelete && actor.found_object) {
+    if (request == Request::kDelete && actor.found_object && !name.starts_with(kOwnerFolder)) {
       ++deletes_;
       model_.OnDeleted(name, actor.facts);
     }
@@ -215,7 +225,7 @@ class LocationRun {
     const auto index = BackUp(process.repository, files_, {cluster_, false, true});
     if (!index) return model_.Expect(false, "the last backup fails: " + index.error().ToString());
     model_.OnIndexStored(index->id.Name(), files_, began);
-    model_.OnCommitted(index->id, true);
+    model_.OnCommitted(index->id);
     bucket_.now_ms += kDayMs;
     const Retention retention{.keep = std::chrono::days(random_.Between(1, 12))};
     model_.Expect(Prune(process.repository, retention).has_value(), "the last prune fails");
@@ -227,6 +237,8 @@ class LocationRun {
   Random random_;
   const Faults faults_;
   const ObjectCipher cipher_;
+  const std::size_t pack_bytes_ = random_.Chance(0.5) ? 10 : kPackBytes;
+  const bool one_store_ = random_.Chance(0.5);  // both clusters are of it
   Bucket bucket_;
   LocationModel model_;
   ActorScheduler scheduler_;

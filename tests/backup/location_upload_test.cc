@@ -141,14 +141,14 @@ TEST_F(UploadTest, AWrongMissingOrUnneededKeyIsRefusedBeforeAnyChange) {
     EXPECT_EQ(CodeOf(Prune(user.repository, {})), Errc::kUnauthorized);
     bucket.objects.begin()->second.bytes.clear();  // the older index still shows the key
     EXPECT_EQ(CodeOf(BackUp(user.repository, old_)), Errc::kUnauthorized);
-    EXPECT_THAT(bucket.objects, SizeIs(4));
+    EXPECT_THAT(bucket.objects, SizeIs(6));  // with the two of the claim
   }
 }
 
 TEST_F(UploadTest, EncryptedObjectsShowNoNameContentOrKey) {
   const Process writer(bucket_, CipherOf('k'));
   ASSERT_TRUE(BackUp(writer.repository, {{"secret.sst", "secret rows"}}));
-  ASSERT_THAT(bucket_.objects, SizeIs(2));
+  ASSERT_THAT(bucket_.objects, SizeIs(4));
   for (const auto& [name, object] : bucket_.objects) {
     for (const char* const text : {"secret", "rows", "kkkk"}) {
       EXPECT_EQ((name + object.bytes).find(text), std::string::npos) << name;
@@ -181,7 +181,7 @@ TEST_F(UploadTest, EveryDamageOfAPackIsFound) {
   }
 }
 
-TEST_F(UploadTest, ADamagedBaseCausesAFullBackup) {
+TEST_F(UploadTest, TheFilesOfADamagedBaseAreStoredAgain) {
   const std::vector<std::function<void(const BackupId&)>> damages{
       [&](const BackupId& id) { bucket_.objects.erase(PackId{id.upload, 0}.Name()); },
       [&](const BackupId& id) { bucket_.objects[PackId{id.upload, 0}.Name()].bytes.pop_back(); },
@@ -240,7 +240,8 @@ TEST_F(UploadTest, AStoreThatDropsOrChangesAWriteFailsTheBackup) {
 TEST_F(UploadTest, AStoreThatHidesTheIndexFromListingsFailsTheBackup) {
   decltype(bucket_.objects)::node_type hidden;
   store_.before = [&](Request request, const std::string& name) {
-    if (request == Request::kListPage) hidden = bucket_.objects.extract(name);
+    if (request == Request::kListPage && name.starts_with(kIndexFolder))
+      hidden = bucket_.objects.extract(name);
     return Status();
   };
   store_.after = [&](Request, const std::string&) {

@@ -56,9 +56,12 @@ class MemoryStore final : public objects::ObjectStore {
   Status Put(const std::string& name, std::string_view bytes) override {
     return Run(Request::kPut, name, [&] {
       const bool is_new =
-          bucket_.objects.insert({name, {std::string(bytes), bucket_.now_ms}}).second;
-      DECREE_CHECK_MSG(is_new, name + " is written twice");
-      ++puts;
+          bucket_.objects.insert_or_assign(name, Bucket::Object{std::string(bytes), bucket_.now_ms})
+              .second;
+      const bool is_mark = name.starts_with(kOwnerFolder) || name.ends_with(kDamageSuffix) ||
+                           name == kFormatMarkName;
+      DECREE_CHECK_MSG(is_new || is_mark, name + " is written twice");
+      if (!is_mark && !name.starts_with("unfinished/")) ++puts;
     });
   }
 
@@ -106,7 +109,7 @@ class MemoryStore final : public objects::ObjectStore {
   Hook before;  // the request takes effect
   Hook after;
   std::size_t page_size = 1000;
-  std::size_t puts = 0;
+  std::size_t puts = 0;  // of packs and indexes
 
  private:
   Status Run(Request request, const std::string& name, const std::function<void()>& effect) {
@@ -123,14 +126,18 @@ class MemoryStore final : public objects::ObjectStore {
 
 // A process that uses a bucket. Its clock is the bucket's plus `skew_ms`.
 struct Process {
-  explicit Process(Bucket& bucket, ObjectCipher cipher = {}, std::uint64_t seed = 1)
+  explicit Process(Bucket& bucket, ObjectCipher cipher = {}, std::uint64_t seed = 1,
+                   std::size_t shared_pack_bytes = kPackBytes)
       : store(std::make_shared<MemoryStore>(bucket)),
         ids(seed),
-        repository(store, {.name = "memory",
-                           .cipher = std::move(cipher),
-                           .now_ms = [this, &bucket] { return bucket.now_ms + skew_ms(); },
-                           .new_upload_id = [this] { return UploadId{ids.Next(), ids.Next()}; },
-                           .threads = 1}) {}
+        repository(store,
+                   {.name = "memory",
+                    .cipher = std::move(cipher),
+                    .now_ms = [this, &bucket] { return bucket.now_ms + skew_ms(); },
+                    .new_upload_id = [this] { return UploadId{ids.Next(), ids.Next()}; },
+                    .threads = 1,
+                    .steady_now = [&bucket] { return std::chrono::milliseconds(bucket.now_ms); },
+                    .shared_pack_bytes = shared_pack_bytes}) {}
 
   const std::shared_ptr<MemoryStore> store;
   Random ids;

@@ -85,7 +85,7 @@ def test_backups_are_incremental_and_each_can_be_chosen(cluster):
     expect(min(first, full) > MIB // 2 and max(idle, changed) < first / 10, f"{made}")
     expect("records" not in made[0] and made[1]["base"] == _rfc3339(made[0]["time"]), f"{made}")
 
-    fields = ("time", "cluster", "bytes", "one_instant")
+    fields = ("time", "cluster", "store", "generation", "bytes", "one_instant")
     listed = _listed(cluster, url)
     expect([[each[name] for name in fields] for each in listed] ==
            [[each[name] for name in fields] for each in made], f"{listed} {made}")
@@ -108,6 +108,15 @@ def test_backups_are_incremental_and_each_can_be_chosen(cluster):
     _run(cluster, "backup", url, "--take-over", node=target)
     _run(cluster, "backup", url, node=target)
     _run(cluster, "backup", url, node=node, status=1, says="--take-over")
+    generations = [each["generation"] for each in _listed(cluster, url)]
+    expect(generations == [1, 1, 1, 1, 2, 2], f"{generations}")
+
+
+def test_init_creates_a_location_and_can_be_repeated(cluster):
+    _, url = _location(cluster)
+    made = [_json(cluster, "backups", "init", url)["created"] for _ in range(2)]
+    expect(made == [True, False] and _listed(cluster, url) == [], f"{made}")
+    _run(cluster, "backups", "init", url + "/no/parent", status=5)
 
 
 def test_a_prefix_returns_from_a_directory_and_from_a_location(cluster):
@@ -198,11 +207,15 @@ def test_damage_is_refused_before_the_first_write(cluster):
                                                                        "says": victim.name}
             for command in (["restore"], ["restore", "--prefix", "kept/"], ["backup", "verify"]):
                 _run(cluster, *command, url, node=target, **refusal)
-            if gone or (folder == "packs" and kind in ("flipped", "foreign")):
-                continue  # a listing reads no pack
+            if gone:
+                continue
+            if folder == "index" or kind in ("truncated", "missing"):  # a listing reads no pack
+                listed = _listed(cluster, url, **refusal)
+                expect([each["state"] for each in listed] == ["damaged"], f"{url}: {listed}")
+            made = _json(cluster, "backup", url, node=node, says="were stored again")
             listed = _listed(cluster, url, **refusal)
-            expect([each["state"] for each in listed] == ["damaged"], f"{url}: {listed}")
-            _run(cluster, "backup", url, node=node, says="this is a full backup")
+            expect([each["state"] for each in listed] == ["damaged", "ok"] and
+                   made["lost"] == [listed[0]["time"]], f"{url}: {listed} {made}")
             _run(cluster, "backup", "verify", url)
     expect(_contents(cluster, target) == {}, "a refused restore has written")
     (good / "index/notes.txt").write_text("not an index")
@@ -241,8 +254,9 @@ def _backdate_newest(location, from_ms, to_ms):
     index = min(location.glob("index/*"))
     body = index.read_bytes()[:-16].replace(_leb128(from_ms), _leb128(to_ms))
     index.unlink()
-    order, rest = index.name.split("-", 1)
-    index = index.with_name(f"{int(order) + from_ms - to_ms:0{len(order)}}-{rest}")
+    parts = index.name.split("-")
+    parts[3] = f"{int(parts[3]) + from_ms - to_ms:015}"
+    index = index.with_name("-".join(parts))
     index.write_bytes(body + b"%016x" % (hash64(body) % 2**64))
     for path in (index, *location.glob("packs/*")):
         os.utime(path, (to_ms / 1000, to_ms / 1000))

@@ -14,7 +14,7 @@ using bulk::PackId;
 
 enum LocationInput : std::uint8_t { kObjectName, kWholeIndex, kPlainBody, kEncryptedBody, kInputs };
 
-constexpr BackupId kFuzzedBackup{1'800'000'000'000, 1'700'000'000'000, 7, {8, 9}};
+constexpr BackupId kFuzzedBackup{1'800'000'000'000, 1'700'000'000'000, 7, {8, 9}, 3, 4};
 
 // A name has one spelling, or pruning would delete another object than the one it has listed.
 bool ReadName(std::string_view name) {
@@ -56,7 +56,7 @@ bool ReadLocationInput(std::string_view input) {
   if (kind == kWholeIndex) return ReadIndex(pieces.Rest(), {});
   const ObjectCipher cipher =
       kind == kEncryptedBody ? ObjectCipher(std::string(32, 'k')) : ObjectCipher();
-  std::string object = "DCRINDEX\1" + cipher.KeyId();
+  std::string object = "DCRINDEX\2" + cipher.KeyId();
   cipher.Append(kFuzzedBackup.Name(), pieces.Rest(), object);
   return ReadIndex(object + ToHex64(Hash64(object)), cipher);
 }
@@ -68,13 +68,18 @@ BackupIndex SeedIndex(std::uint32_t tag) {
   return {kFuzzedBackup, 4, true, {{0, 1, 3, {large, {"LOCK", 0, 5, {}}}}, {1, 1, 2, {}}}, 6};
 }
 
+std::string SeedBody(std::uint32_t tag) {
+  return Encode(SeedIndex(tag)) + Encode(kFuzzedBackup.store) + Encode(kFuzzedBackup.generation) +
+         Encode(std::string("settings")) + Encode(std::uint64_t{5});
+}
+
 std::vector<std::string> LocationSeeds() {
   return {Number(kObjectName, 1) + kFuzzedBackup.Name(),
           Number(kObjectName, 1) + BackupId{5, 5, 0xabc, {1, 2}}.Name(),
           Number(kObjectName, 1) + PackId{{0xdef, 2}, 345}.Name(),
           Number(kWholeIndex, 1) + EncodeIndex(SeedIndex(0), {}),
-          Number(kPlainBody, 1) + Encode(SeedIndex(0)),
-          Number(kEncryptedBody, 1) + Encode(SeedIndex(16))};
+          Number(kPlainBody, 1) + SeedBody(0),
+          Number(kEncryptedBody, 1) + SeedBody(16)};
 }
 
 const Registration location_target{

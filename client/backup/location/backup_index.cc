@@ -16,7 +16,10 @@ namespace decree::bulk {
 namespace {
 
 constexpr std::string_view kIndexMagic = "DCRINDEX";
-constexpr std::uint8_t kIndexFormat = 1;
+constexpr std::uint8_t kFirstIndexFormat = 1;
+constexpr std::uint8_t kIndexFormat = 2;
+// It sorts before every name of generation 0, which begins with 15 digits.
+constexpr std::string_view kGenerationMark = "0-";
 constexpr std::size_t kKeyIdBytes = 8;
 constexpr std::size_t kIndexHeaderBytes = kIndexMagic.size() + 1 + kKeyIdBytes;
 // Listings are in ascending order, so a name has this number minus the time.
@@ -122,8 +125,12 @@ std::optional<PackId> PackId::FromName(std::string_view name) {
 
 std::string BackupId::Name() const {
   const std::string reversed = std::to_string(kLastTimeMs - std::min(order_ms, kLastTimeMs));
-  std::string name = std::string(kIndexFolder) + std::string(kTimeDigits - reversed.size(), '0') +
-                     reversed + '-' + ToHex64(cluster) + '-' + TextOf(upload);
+  std::string name(kIndexFolder);
+  if (generation > 0) {
+    name += std::string(kGenerationMark) + ToHex64(~generation) + '-' + ToHex64(store) + '-';
+  }
+  name += std::string(kTimeDigits - reversed.size(), '0') + reversed + '-' + ToHex64(cluster) +
+          '-' + TextOf(upload);
   if (time_ms != order_ms) name += '-' + std::to_string(time_ms);
   return name;
 }
@@ -132,12 +139,19 @@ std::optional<BackupId> BackupId::FromName(std::string_view name) {
   if (!name.starts_with(kIndexFolder)) return std::nullopt;
   std::string_view rest = name.substr(kIndexFolder.size());
   BackupId id;
+  if (rest.starts_with(kGenerationMark)) {
+    rest.remove_prefix(kGenerationMark.size());
+    id.generation = ~TakeHex64(rest);
+    id.store = TakeHex64(rest);
+  }
   id.order_ms = kLastTimeMs - TakeNumber<std::uint64_t>(rest, kTimeDigits, 10);
   id.cluster = TakeHex64(rest);
+  if (id.generation == 0) id.store = id.cluster;
   id.upload = TakeUploadId(rest);
   id.time_ms = rest.empty() ? id.order_ms : TakeNumber<std::uint64_t>(rest, kTimeDigits, 10);
   // The last time leaves no room for a successor.
-  const bool possible = id.time_ms <= id.order_ms && id.order_ms < kLastTimeMs;
+  const bool possible =
+      id.time_ms <= id.order_ms && id.order_ms < kLastTimeMs && id.generation <= kMaxGeneration;
   return possible && id.Name() == name ? std::optional(id) : std::nullopt;
 }
 
@@ -174,9 +188,22 @@ bool ObjectCipher::Decrypt(const std::string& name, std::uint64_t offset,
          crypto::Decrypt(crypto::DeriveKey(key_, "decree backup " + name), offset, range);
 }
 
+std::string FormatMark() {
+  std::string object =
+      std::string(kIndexMagic) + static_cast<char>(kIndexFormat) + ObjectCipher().KeyId();
+  AppendHex64(object, Hash64(object));
+  return object;
+}
+
 std::string EncodeIndex(const BackupIndex& index, const ObjectCipher& cipher) {
-  std::string object = std::string(kIndexMagic) + static_cast<char>(kIndexFormat) + cipher.KeyId();
-  cipher.Append(index.id.Name(), Encode(index), object);
+  const std::uint8_t format = index.id.generation == 0 ? kFirstIndexFormat : kIndexFormat;
+  std::string object = std::string(kIndexMagic) + static_cast<char>(format) + cipher.KeyId();
+  std::string body = Encode(index);
+  if (format == kIndexFormat) {
+    body += Encode(index.store.id) + Encode(index.store.generation) + Encode(index.store.settings) +
+            Encode(index.reread_ms);
+  }
+  cipher.Append(index.id.Name(), body, object);
   AppendHex64(object, Hash64(object));
   return object;
 }
@@ -193,7 +220,9 @@ Result<BackupIndex> DecodeIndex(const BackupId& id, std::string_view object,
     return damaged(" is damaged or truncated: its checksum does not match");
   }
   const auto format = static_cast<std::uint8_t>(object[kIndexMagic.size()]);
-  if (format != kIndexFormat) return UnknownFormat(name, format, kIndexFormat);
+  if (format < kFirstIndexFormat || format > kIndexFormat) {
+    return UnknownFormat(name, format, kIndexFormat);
+  }
   const std::string_view key_id = object.substr(kIndexMagic.size() + 1, kKeyIdBytes);
   if (const Status right = CheckKeyId(name, key_id, cipher); !right) return right.error();
   std::string body(checked.substr(kIndexHeaderBytes));
@@ -205,6 +234,16 @@ Result<BackupIndex> DecodeIndex(const BackupId& id, std::string_view object,
   std::size_t budget = 2 * kMaxIndexBytes;
   GetWithin(reader, index, budget);
   if (budget == 0) return damaged(" has too many entries");
+  index.store.id = index.id.cluster;
+  index.reread_ms = index.upload_started_ms;
+  if (format == kIndexFormat) {
+    Get(reader, index.store.id);
+    Get(reader, index.store.generation);
+    Get(reader, index.store.settings);
+    Get(reader, index.reread_ms);
+  }
+  index.id.store = index.store.id;
+  index.id.generation = index.store.generation;
   if (!reader.done() || !IsWellFormed(index, cipher.overhead())) return damaged(" is malformed");
   if (index.id != id) return damaged(" holds the index of another backup");
   return index;

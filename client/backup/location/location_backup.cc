@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "client/backup/copy/backup_run.h"
+#include "client/backup/location/reread.h"
 #include "client/backup/location/upload.h"
 #include "client/bulk/cluster_time.h"
 
@@ -68,10 +69,15 @@ Result<LocationBackupReport> BackUpToLocation(const Repository& repository,
   const auto map = calls.FetchMap(request.timeout);
   if (!map) return map.error();
   const ClusterId cluster = (*map)->cluster;
-  const auto upload = Upload::Begin(repository, {cluster.value, request.full, request.take_over});
+  const auto upload = Upload::Begin(repository, {cluster.value, request.full, request.take_over,
+                                                 request.store, request.reread_limit});
   if (!upload) return upload.error();
   Result<LocationBackupReport> report = CopyAndCommit(**upload, cluster, request, calls, db);
   request.on_uploaded((*upload)->bytes_uploaded());
+  if (report && !report->base_status) {
+    // The backup is committed, so an error here must not fail it. The next prune names them too.
+    if (auto lost = FindLostBackups(repository)) report->lost = *std::move(lost);
+  }
   return report;
 }
 

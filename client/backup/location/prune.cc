@@ -4,9 +4,8 @@
 #include <set>
 #include <utility>
 
-#include "client/bulk/backup_threads.h"
+#include "client/backup/location/unfinished.h"
 #include "kv/base/bug.h"
-#include "kv/base/interrupt.h"
 
 namespace decree::bulk {
 namespace {
@@ -29,7 +28,6 @@ class PruneRun {
   std::uint64_t RetentionEndMs(const std::vector<ListedBackup>& backups) const;
   Status PlanIndexes(const std::vector<ListedBackup>& backups, const PackListing& packs);
   Result<bool> Keep(const ListedBackup& backup, const PackListing& packs);
-  Status DeleteAll(const std::vector<std::string>& names) const;
 
   const Repository& repository_;
   const Retention retention_;
@@ -38,6 +36,7 @@ class PruneRun {
   bool all_indexes_read_ = true;
   std::vector<std::string> obsolete_indexes_;
   std::vector<std::string> obsolete_packs_;
+  std::vector<std::string> obsolete_marks_;
   PruneReport report_;
 };
 
@@ -56,19 +55,23 @@ Result<bool> PruneRun::Keep(const ListedBackup& backup, const PackListing& packs
   ++report_.kept_backups;
   const Result<BackupIndex> index = repository_.ReadIndex(backup);
   if (!index) {
-    const bool this_object = index.error() == Errc::kCorruption || index.error() == Errc::kNotFound;
-    if (!this_object) return index.error();
+    if (!IsLossOfObject(index.error())) return index.error();
+    if (index.error() == Errc::kCorruption) report_.lost.push_back(backup.id);
     all_indexes_read_ = false;
     report_.problems.push_back(index.error());
     return false;
   }
   for (const IndexShard& shard : index->shards) {
     for (const IndexFile& file : shard.files) {
-      for (const Extent& extent : file.extents) needed_.insert(extent.pack);
+      for (const Extent& extent : file.extents) {
+        needed_.insert(extent.pack);
+        if (DECREE_BUG(PRUNE_KEEPS_FIRST_PACK_ONLY)) break;
+      }
     }
   }
   const Status whole = CheckPacks(*index, packs);
   if (whole) return !IsLate(*index, backup) || DECREE_BUG(PRUNE_TRUSTS_LATE_SUCCESSOR);
+  report_.lost.push_back(backup.id);
   report_.problems.emplace_back(Errc::kCorruption, whole.error().detail() + ", so " +
                                                        backup.id.Name() + " cannot be restored");
   return false;
@@ -78,10 +81,11 @@ Result<bool> PruneRun::Keep(const ListedBackup& backup, const PackListing& packs
 Status PruneRun::PlanIndexes(const std::vector<ListedBackup>& backups, const PackListing& packs) {
   constexpr std::uint64_t kDayMs = 86'400'000;
   const std::uint64_t end_ms = RetentionEndMs(backups);
-  std::set<std::pair<std::uint64_t, std::uint64_t>> covered_days;  // with their clusters
+  std::set<std::pair<std::uint64_t, std::uint64_t>> covered_days;  // with their stores
   bool superseded = false;
   for (const ListedBackup& backup : backups) {
-    const std::pair day(backup.id.cluster, backup.id.time_ms / kDayMs);
+    const std::pair day(DECREE_BUG(RETENTION_GOES_BY_CLUSTER) ? backup.id.cluster : backup.id.store,
+                        backup.id.time_ms / kDayMs);
     const std::chrono::milliseconds age = Elapsed(backup.id.time_ms, end_ms);
     const bool expired =
         age > retention_.keep_all && (age > retention_.keep || covered_days.contains(day));
@@ -101,6 +105,13 @@ Status PruneRun::PlanIndexes(const std::vector<ListedBackup>& backups, const Pac
 
 // The packs are listed after the indexes, so that those of each listed index are there.
 Status PruneRun::Plan() {
+  const auto unfinished = ExpireUnfinished(repository_, now_ms_, retention_.discard_unfinished);
+  if (!unfinished) return unfinished.error();
+  needed_ = unfinished->kept;
+  if (!unfinished->status) {
+    all_indexes_read_ = false;
+    report_.problems.push_back(unfinished->status.error());
+  }
   const Result<BackupListing> listing = repository_.ListBackups();
   if (!listing) return listing.error();
   const Result<PackListing> packs = repository_.ListPacks();
@@ -113,19 +124,12 @@ Status PruneRun::Plan() {
   if (!all_indexes_read_ && !DECREE_BUG(PRUNE_SKIPS_UNREADABLE_INDEX)) return {};
   for (const auto& [id, pack] : *packs) {
     const bool old = IsOld(pack.stored_ms) || DECREE_BUG(PRUNE_TAKES_YOUNG_PACK);
-    if (!old || needed_.contains(id)) continue;
+    if (needed_.contains(id) || (!old && !unfinished->discarded.contains(id))) continue;
     obsolete_packs_.push_back(id.Name());
+    if (pack.damaged) obsolete_marks_.push_back(id.DamageMarkName());
     report_.deleted_bytes += pack.bytes;
   }
   return {};
-}
-
-Status PruneRun::DeleteAll(const std::vector<std::string>& names) const {
-  const auto remove = [&](std::uint32_t i) {
-    return Interrupted() ? Status(GivenUp()) : repository_.store().Delete(names[i]);
-  };
-  return ForEachShard(static_cast<std::uint32_t>(names.size()), repository_.options().threads,
-                      remove);
 }
 
 // Indexes first, so that a crash leaves no backup without its packs.
@@ -141,8 +145,9 @@ Status PruneRun::Delete() {
   report_.deleted_backups = obsolete_indexes_.size();
   report_.deleted_packs = obsolete_packs_.size();
   if (DECREE_BUG(PRUNE_TAKES_PACKS_FIRST)) obsolete_indexes_.swap(obsolete_packs_);
-  if (Status deleted = DeleteAll(obsolete_indexes_); !deleted) return deleted;
-  return DeleteAll(obsolete_packs_);
+  if (Status deleted = repository_.DeleteAll(obsolete_indexes_); !deleted) return deleted;
+  if (Status deleted = repository_.DeleteAll(obsolete_packs_); !deleted) return deleted;
+  return repository_.DeleteAll(obsolete_marks_);
 }
 
 }  // namespace

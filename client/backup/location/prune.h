@@ -12,10 +12,13 @@ namespace decree::bulk {
 
 struct Retention {
   std::chrono::milliseconds keep_all = kPruneDelay;        // every backup; at least kPruneDelay
-  std::chrono::milliseconds keep = std::chrono::days(30);  // each cluster's last of a day, in UTC
+  std::chrono::milliseconds keep = std::chrono::days(30);  // each store's last of a day, in UTC
   // Time counts only up to a day after the newest backup that is a day old. A clock that jumps
   // ahead, or the first backup after a long pause, then does not expire all others at once.
   bool unattended = false;
+  // Deletes what unfinished backups have stored, however young it is. They fail if they still run,
+  // and the next attempt starts anew. Set it after a backup has failed with kNoSpace.
+  bool discard_unfinished = false;
 };
 
 struct PruneReport {
@@ -26,6 +29,7 @@ struct PruneReport {
   // Kept backups that are damaged, and foreign objects among the indexes. Unless all that is wrong
   // is missing packs, no pack was deleted.
   std::vector<Error> problems;
+  std::vector<BackupId> lost;  // those damaged backups, the newest first
 
   Status status() const;  // the first problem, and how many there are
 };

@@ -5,30 +5,39 @@
 #include <cstring>
 #include <utility>
 
+#include "client/bulk/backup_threads.h"
 #include "kv/auth/crypto.h"
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/base/frame.h"
+#include "kv/base/interrupt.h"
 #include "kv/base/time_text.h"
 #include "kv/base/utf8.h"
 
 namespace decree::bulk {
 
+const char* FaultOf(const Extent& extent, const PackListing& packs) {
+  const auto pack = packs.find(extent.pack);
+  if (pack == packs.end()) return "is missing";
+  if (pack->second.damaged) return "is damaged";
+  if (pack->second.bytes < std::uint64_t{extent.offset} + extent.length) return "is truncated";
+  return nullptr;
+}
+
 Status CheckPacks(const BackupIndex& index, const PackListing& packs) {
-  for (const IndexShard& shard : index.shards) {
-    for (const IndexFile& file : shard.files) {
-      for (const Extent& extent : file.extents) {
-        const auto pack = packs.find(extent.pack);
-        const bool missing = pack == packs.end();
-        if (!missing && pack->second.bytes >= std::uint64_t{extent.offset} + extent.length)
-          continue;
-        return Error(Errc::kCorruption, extent.pack.Name() + " of the backup of " +
-                                            FormatRfc3339(index.id.time_ms) +
-                                            (missing ? " is missing" : " is truncated"));
-      }
+  Status status;
+  index.ForEachExtent([&](const Extent& extent) {
+    if (const char* const fault = status ? FaultOf(extent, packs) : nullptr) {
+      status = Error(Errc::kCorruption, extent.pack.Name() + " of the backup of " +
+                                            FormatRfc3339(index.id.time_ms) + ' ' + fault);
     }
-  }
-  return {};
+  });
+  return status;
+}
+
+std::chrono::milliseconds SteadyNow() {
+  return std::chrono::floor<std::chrono::milliseconds>(
+      std::chrono::steady_clock::now().time_since_epoch());
 }
 
 UploadId RandomUploadId() {
@@ -72,12 +81,16 @@ Result<BackupListing> Repository::ListBackups() const {
   for (const objects::ObjectInfo& object : *objects) {
     // Consoles and file managers leave folder markers and hidden files.
     const std::string_view own_name = std::string_view(object.name).substr(kIndexFolder.size());
-    if (own_name.empty() || own_name.starts_with('.')) continue;
+    if (own_name.empty() || own_name.starts_with('.') || object.name == kFormatMarkName) continue;
     if (const std::optional<BackupId> id = BackupId::FromName(object.name)) {
       listing.backups.push_back({*id, object.bytes, object.stored_ms});
     } else {
       listing.foreign.push_back(ToUtf8(object.name));
     }
+  }
+  if (DECREE_BUG(BACKUPS_SORT_BY_TIME_ALONE)) {
+    std::ranges::sort(listing.backups, std::greater(),
+                      [](const ListedBackup& backup) { return backup.id.order_ms; });
   }
   if (listing.backups.empty() && !listing.foreign.empty()) {
     return Error(Errc::kCorruption, name() + " holds no backup, but other objects such as " +
@@ -91,10 +104,24 @@ Result<PackListing> Repository::ListPacks() const {
   if (!objects) return objects.error();
   PackListing packs;
   for (const objects::ObjectInfo& object : *objects) {
-    if (const auto id = PackId::FromName(object.name))
-      packs[*id] = {object.bytes, object.stored_ms};
+    std::string_view pack = object.name;
+    const bool is_mark = pack.ends_with(kDamageSuffix);
+    if (is_mark) pack.remove_suffix(kDamageSuffix.size());
+    const std::optional<PackId> id = PackId::FromName(pack);
+    if (!id) continue;
+    // A pack sorts before its mark.
+    packs.try_emplace(*id, object.bytes, object.stored_ms).first->second.damaged = is_mark;
   }
   return packs;
+}
+
+Status Repository::CheckKey(const BackupListing& listing) const {
+  for (const ListedBackup& backup : listing.backups) {
+    const Result<BackupIndex> index = ReadIndex(backup);
+    if (index) break;
+    if (!IsLossOfObject(index.error())) return index.error();
+  }
+  return {};
 }
 
 Result<BackupIndex> Repository::ReadIndex(const ListedBackup& backup) const {
@@ -114,13 +141,17 @@ Result<BackupIndex> Repository::Choose(std::optional<std::uint64_t> at_ms) const
   if (!listing) return listing.error();
   const std::vector<ListedBackup>& backups = listing->backups;
   if (backups.empty()) return Error(Errc::kNotFound, name() + " holds no backup");
-  const auto chosen = std::ranges::find_if(
+  auto chosen = std::ranges::find_if(
       backups, [at_ms](const ListedBackup& each) { return !at_ms || each.id.time_ms <= *at_ms; });
   if (chosen == backups.end()) {
     return Error(Errc::kNotFound, name() + " holds no backup from " + FormatRfc3339(*at_ms) +
                                       " or earlier; the oldest is from " +
                                       FormatRfc3339(backups.back().id.time_ms));
   }
+  const auto exact = std::find_if(chosen, backups.end(), [at_ms](const ListedBackup& each) {
+    return each.id.time_ms == at_ms;
+  });
+  if (exact != backups.end() && exact->id.generation != chosen->id.generation) chosen = exact;
   Result<BackupIndex> index = ReadIndex(*chosen);
   if (index) return index;
   return Error(index.error().code(), "cannot read the backup of " +
@@ -137,10 +168,20 @@ Result<std::string> Repository::ReadExtent(const Extent& extent) const {
   };
   if (!bytes) return damaged(" is missing");
   if (bytes->size() != extent.length) return damaged(" is truncated");
-  if (!options_.cipher.Decrypt(pack, extent.offset, *bytes) || Hash64(*bytes) != extent.checksum) {
-    return damaged(" is damaged: its checksum does not match the index");
-  }
+  if (!Unseal(extent, *bytes)) return damaged(" is damaged: its checksum does not match the index");
   return bytes;
+}
+
+bool Repository::Unseal(const Extent& extent, std::string& range) const {
+  return options_.cipher.Decrypt(extent.pack.Name(), extent.offset, range) &&
+         Hash64(range) == extent.checksum;
+}
+
+Status Repository::DeleteAll(const std::vector<std::string>& names) const {
+  const auto remove = [&](std::uint32_t i) {
+    return Interrupted() ? Status(GivenUp()) : store_->Delete(names[i]);
+  };
+  return ForEachShard(static_cast<std::uint32_t>(names.size()), options_.threads, remove);
 }
 
 }  // namespace decree::bulk

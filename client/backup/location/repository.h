@@ -4,7 +4,8 @@
 //   1. A backup builds only on the index that was newest at its start, and commits within
 //      kMaxBackupDuration.
 //   2. An expired index goes only once a newer, intact one has been stored for kPruneDelay.
-//   3. A pack goes only if no index names it, and it was kPruneDelay old when the listing began.
+//   3. A pack goes only if no index, note or reservation names it (unfinished.h). It must also have
+//      been kPruneDelay old when the listing began, unless this prune has deleted its note.
 // So the base of a running backup stays, and so do its new packs. All ages are by the store's
 // clock, which may jump ahead, but must not go back by hours while a backup or a prune runs.
 #pragma once
@@ -46,7 +47,18 @@ inline bool IsLate(const BackupIndex& index, const ListedBackup& listed) {
   return Elapsed(index.upload_started_ms, listed.stored_ms) > kMaxBackupDuration + kMaxClockSkew;
 }
 
+// Whether an error of reading an object concerns only that object, and not the location.
+inline bool IsLossOfObject(const Error& error) {
+  return error == Errc::kCorruption || error == Errc::kNotFound;
+}
+
 struct BackupListing {
+  // The lowest BackupId::order_ms that sorts before all backups of the newest generation.
+  std::uint64_t NextOrderMs(std::uint64_t generation) const {
+    const bool follows = !backups.empty() && backups.front().id.generation == generation;
+    return follows ? backups.front().id.order_ms + 1 : 0;
+  }
+
   std::vector<ListedBackup> backups;  // the newest first
   std::vector<std::string> foreign;   // other objects among the indexes
 };
@@ -54,13 +66,17 @@ struct BackupListing {
 struct ListedPack {
   std::uint64_t bytes = 0;
   std::uint64_t stored_ms = 0;
+  bool damaged = false;  // a reread has marked it
 };
 using PackListing = std::map<PackId, ListedPack>;
 
-// kCorruption names the first pack of the backup that is missing or too short.
+// "is missing", "is truncated" or "is damaged", or null if the listing shows no fault.
+const char* FaultOf(const Extent& extent, const PackListing& packs);
+// kCorruption names the first pack of the backup that has a fault.
 Status CheckPacks(const BackupIndex& index, const PackListing& packs);
 
 UploadId RandomUploadId();
+std::chrono::milliseconds SteadyNow();
 
 struct RepositoryOptions {
   std::string name;  // for messages
@@ -68,6 +84,8 @@ struct RepositoryOptions {
   std::function<std::uint64_t()> now_ms = WallMsNow;  // this machine's clock
   std::function<UploadId()> new_upload_id = RandomUploadId;
   std::uint32_t threads = 4;  // for requests that can run at once
+  std::function<std::chrono::milliseconds()> steady_now = SteadyNow;
+  std::size_t shared_pack_bytes = kPackBytes;  // when a pack of small pieces is full
 };
 
 // Thread-safe.
@@ -87,13 +105,20 @@ class Repository {
   Result<BackupListing> ListBackups() const;
   Result<PackListing> ListPacks() const;  // leaves out foreign objects
 
+  // kUnauthorized: the backups have another key. All backups of a location must have one.
+  Status CheckKey(const BackupListing& listing) const;
   // The errors are those of DecodeIndex and of the store.
   Result<BackupIndex> ReadIndex(const ListedBackup& backup) const;
   // The index of the newest backup, or of the newest whose time is not after `at_ms`. kNotFound:
-  // there is none. A damaged one is an error, and is not replaced by an older one.
+  // there is none. A damaged one is an error, and is not replaced by an older one. Where
+  // generations overlap, the later one wins, except over a backup of exactly that time.
   Result<BackupIndex> Choose(std::optional<std::uint64_t> at_ms) const;
   // The file's bytes. kCorruption: the pack is missing, truncated or damaged.
   Result<std::string> ReadExtent(const Extent& extent) const;
+  // Turns the extent's range of its pack into the file's bytes. False: it is damaged.
+  [[nodiscard]] bool Unseal(const Extent& extent, std::string& range) const;
+
+  Status DeleteAll(const std::vector<std::string>& names) const;  // in any order
 
  private:
   std::shared_ptr<objects::ObjectStore> store_;

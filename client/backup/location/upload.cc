@@ -2,11 +2,13 @@
 
 #include <algorithm>
 
+#include "client/backup/location/commit.h"
+#include "client/backup/location/reread.h"
+#include "client/backup/location/unfinished.h"
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/base/file_checksum.h"
 #include "kv/base/hex.h"
-#include "kv/base/time_text.h"
 
 namespace decree::bulk {
 namespace {
@@ -34,71 +36,86 @@ Error ReceivedDamaged(const BackupFile& file, const BackupSource& source) {
                                  " does not match its checksum"};
 }
 
-Error NotKept(const Repository& repository, const Error& cause) {
-  return {Errc::kIo, repository.name() + " has not kept what was written: " + cause.detail()};
-}
-
 }  // namespace
 
 Result<std::unique_ptr<Upload>> Upload::Begin(const Repository& repository,
                                               const UploadOptions& options) {
   const Result<std::uint64_t> started_ms = repository.CheckClocks();
   if (!started_ms) return started_ms.error();
-  const Result<BackupListing> listing = repository.ListBackups();
-  if (!listing) return listing.error();
-  auto upload = std::make_unique<Upload>(repository, options, *started_ms);
-  if (listing->backups.empty()) return upload;
-  const BackupId& newest = listing->backups.front().id;
-  if (newest.cluster != options.cluster && !options.take_over &&
-      !DECREE_BUG(BACKUP_BURIES_OTHER_CLUSTER)) {
-    return Error(Errc::kWrongCluster,
-                 "the newest backup at " + repository.name() + ", of " +
-                     FormatRfc3339(newest.time_ms) + ", belongs to cluster " +
-                     ToHex64(newest.cluster) + ", not to " + ToHex64(options.cluster) +
-                     "; restore it if this cluster is to have its data. Then make one backup with "
-                     "--take-over, or choose another location");
-  }
-  upload->newest_order_ms_ = newest.order_ms;
-  if (const Status chosen = upload->ChooseBase(listing->backups); !chosen) return chosen.error();
+  const Result<OwnedLocation> owned =
+      Acquire(repository, {options.cluster, options.store.generation}, options.take_over);
+  if (!owned) return owned.error();
+  auto upload = std::make_unique<Upload>(repository, options, *started_ms, *owned);
+  if (const Status found = upload->FindReusable(owned->listing); !found) return found.error();
   return upload;
 }
 
-Upload::Upload(const Repository& repository, const UploadOptions& options, std::uint64_t started_ms)
+Upload::Upload(const Repository& repository, UploadOptions options, std::uint64_t started_ms,
+               const OwnedLocation& owned)
     : repository_(repository),
-      options_(options),
+      options_(std::move(options)),
       started_ms_(started_ms),
       id_(repository.options().new_upload_id()),
-      packs_(repository, id_) {}
+      min_order_ms_(owned.listing.NextOrderMs(owned.generation)),
+      reread_ms_(started_ms),
+      packs_(repository, id_) {
+  if (options_.store.id == 0) options_.store.id = options_.cluster;
+  options_.store.generation = owned.generation;
+}
 
-// Even a full backup reads an index, because all backups of a location must have one key.
-Status Upload::ChooseBase(const std::vector<ListedBackup>& backups) {
-  const ListedBackup& newest = DECREE_BUG(BACKUP_BUILDS_ON_OLD_INDEX) ? backups.back() : backups[0];
-  const Result<BackupIndex> index = repository_.ReadIndex(newest);
-  if (!index) {
-    base_status_ = index.error();
-    Status read = base_status_;
-    for (auto older = backups.begin() + 1; !read && read.error() == Errc::kCorruption; ++older) {
-      if (older == backups.end()) return {};
-      const Result<BackupIndex> other = repository_.ReadIndex(*older);
-      read = other ? Status() : other.error();
-    }
-    return read;
-  }
-  if (options_.full || newest.id.cluster != options_.cluster) return {};
-  if (IsLate(*index, newest) && !DECREE_BUG(BACKUP_BUILDS_ON_LATE_INDEX)) return {};
-  const Result<PackListing> packs = repository_.ListPacks();
+Status Upload::FindReusable(const BackupListing& listing) {
+  const Result<std::optional<BackupIndex>> base = ChooseBase(listing);
+  if (!base) return base.error();
+  if (options_.full) return {};
+  Result<PackListing> packs = repository_.ListPacks();
   if (!packs) return packs.error();
-  if (!DECREE_BUG(BACKUP_REUSES_MISSING_PACK)) base_status_ = CheckPacks(*index, *packs);
-  if (base_status_) BuildOn(*index);
+  if (Status built = *base ? BuildOn(**base, *packs) : Status(); !built) return built;
+  // The base had no use for packs with earlier notes.
+  const std::uint64_t since_ms = *base ? (*base)->upload_started_ms : 0;
+  // The base keeps its own packs, also if their notes go.
+  if (*base) (*base)->ForEachExtent([&packs](const Extent& extent) { packs->erase(extent.pack); });
+  const auto noted = ReadNotes(repository_, since_ms, *packs);
+  if (!noted) return noted.error();
+  if (!DECREE_BUG(BACKUP_FORGETS_FAILED_ATTEMPT)) packs_.Adopt(*noted);
   return {};
 }
 
-void Upload::BuildOn(const BackupIndex& base) {
+// Even a full backup reads an index, because all backups of a location must have one key.
+Result<std::optional<BackupIndex>> Upload::ChooseBase(const BackupListing& listing) {
+  const std::vector<ListedBackup>& backups = listing.backups;
+  std::optional<BackupIndex> base;
+  if (backups.empty()) return base;
+  const ListedBackup& newest = DECREE_BUG(BACKUP_BUILDS_ON_OLD_INDEX) ? backups.back() : backups[0];
+  Result<BackupIndex> index = repository_.ReadIndex(newest);
+  if (!index) {
+    if (index.error() != Errc::kCorruption) return index.error();
+    base_status_ = index.error();
+    if (const Status right = repository_.CheckKey(listing); !right) return right.error();
+    return base;
+  }
+  const bool late = IsLate(*index, newest) && !DECREE_BUG(BACKUP_BUILDS_ON_LATE_INDEX);
+  if (!late && newest.id.store == options_.store.id) base = *std::move(index);
+  return base;
+}
+
+Status Upload::BuildOn(const BackupIndex& base, PackListing& packs) {
+  const Result<std::uint64_t> reread_ms =
+      RereadPacks(repository_, base, started_ms_, options_.reread_limit, packs);
+  if (!reread_ms) return reread_ms.error();
+  reread_ms_ = *reread_ms;
   base_ = base.id;
+  base_status_ = CheckPacks(base, packs);
+  const auto intact = [&packs](const Extent& extent) {
+    return FaultOf(extent, packs) == nullptr || DECREE_BUG(BACKUP_REUSES_MISSING_PACK);
+  };
   for (const IndexShard& shard : base.shards) {
     base_nodes_[shard.id] = shard.node;
-    for (const IndexFile& file : shard.files) stored_[{file.bytes, file.checksum}] = file.extents;
+    for (const IndexFile& file : shard.files) {
+      if (!std::ranges::all_of(file.extents, intact)) continue;
+      stored_[{file.bytes, file.checksum}] = file.extents;
+    }
   }
+  return {};
 }
 
 std::uint32_t Upload::NodeOfBase(std::uint32_t shard_id) const {
@@ -153,59 +170,50 @@ Result<IndexShard> Upload::CopyShard(BackupRange range, const BackupSource& sour
   return shard;
 }
 
-Status Upload::CheckDuration() const {
-  const Result<std::uint64_t> now_ms = repository_.CheckClocks();
-  if (!now_ms) return now_ms.error();
-  const std::chrono::milliseconds took = Elapsed(started_ms_, *now_ms);
-  if (took >= -kMaxClockSkew && took <= kMaxBackupDuration) return {};
-  if (DECREE_BUG(BACKUP_COMMITS_LATE)) return {};
-  return Error(Errc::kDeadlineExceeded,
-               "the backup took more than 12 hours, or a clock was changed: it began at " +
-                   FormatRfc3339(started_ms_) + ", and it is " + FormatRfc3339(*now_ms) + " now");
+Result<std::string> Upload::Prepare(const BackupIndex& index) {
+  if (const Status flushed = packs_.Flush(); !flushed) return flushed.error();
+  std::set<PackId> noted;
+  index.ForEachExtent([&](const Extent& extent) {
+    if (packs_.noted().contains(extent.pack)) noted.insert(extent.pack);
+  });
+  const Status reserved = noted.empty() ? Status() : Reserve(repository_, id_, noted);
+  if (!reserved) return reserved.error();
+  return PrepareCommit(repository_, index);
 }
 
-// Pruning relies on listings that show every completed write.
-Status Upload::CheckStored(const BackupIndex& index) const {
-  const std::string name = index.id.Name();
-  const auto listed = repository_.store().List(name);
-  if (!listed) return listed.error();
-  if (listed->empty()) return NotKept(repository_, {Errc::kNotFound, name + " is not listed"});
-  const Result<BackupIndex> read = repository_.ReadIndex({index.id, listed->front().bytes});
-  if (read) return {};
-  const bool lost = read.error() == Errc::kCorruption || read.error() == Errc::kNotFound;
-  return lost ? NotKept(repository_, read.error()) : read.error();
+// Deletes what no later attempt can use. What a failure here leaves goes after kPruneDelay.
+void Upload::Withdraw(const Error& cause) {
+  if (cause == Errc::kUnavailable) return;
+  if (!packs_.noted().empty()) (void)CancelReservation(repository_, id_);
+  if (packs_.last_pack()) (void)repository_.store().Delete(packs_.last_pack()->Name());
 }
 
 Result<BackupIndex> Upload::Commit(const CutTimes& cut, std::vector<IndexShard> shards) {
   DECREE_CHECK(index_bytes_ == 0 && !shards.empty());
-  const std::uint64_t order_ms = DECREE_BUG(BACKUPS_SORT_BY_CLOCK)
-                                     ? cut.ended_ms
-                                     : std::max(cut.ended_ms, newest_order_ms_ + 1);
-  BackupIndex index{{order_ms, cut.ended_ms, options_.cluster, id_},
+  const std::uint64_t order_ms =
+      DECREE_BUG(BACKUPS_SORT_BY_CLOCK) ? cut.ended_ms : std::max(cut.ended_ms, min_order_ms_);
+  const StoreMetadata& store = options_.store;
+  BackupIndex index{{order_ms, cut.ended_ms, options_.cluster, id_, store.generation, store.id},
                     cut.begun_ms,
                     cut.one_instant,
                     std::move(shards),
-                    started_ms_};
-  const std::string object = EncodeIndex(index, repository_.options().cipher);
-  if (object.size() > kMaxIndexBytes) {
-    return Error(Errc::kTooLarge, "the backup's index has " + std::to_string(object.size()) +
-                                      " bytes, and the limit is 64 MiB");
+                    started_ms_,
+                    store,
+                    reread_ms_};
+  const Result<std::string> object = Prepare(index);
+  if (!object) {
+    Withdraw(object.error());
+    return object.error();
   }
-  // A backup that could not be restored must not count as one.
-  const auto readable = DecodeIndex(index.id, object, repository_.options().cipher);
-  if (!readable) return readable.error();
-  if (const Status flushed = packs_.Flush(); !flushed) return flushed.error();
-  const Result<PackListing> packs = repository_.ListPacks();
-  if (!packs) return packs.error();
-  if (const Status in_time = CheckDuration(); !in_time) return in_time.error();
-  if (const Status all = CheckPacks(index, *packs); !all && !DECREE_BUG(BACKUP_TRUSTS_STORE)) {
-    return NotKept(repository_, all.error());
+  if (const Status put = repository_.store().Put(index.id.Name(), *object); !put) {
+    // After any other error, the write may still take effect.
+    if (put.error() != Errc::kNoSpace && put.error() != Errc::kUnauthorized) return put.error();
+    const auto listed = repository_.store().List(index.id.Name());
+    if (listed && listed->empty()) Withdraw(put.error());
+    return put.error();
   }
-  if (const Status put = repository_.store().Put(index.id.Name(), object); !put) return put.error();
-  index_bytes_ = object.size();
-  // The process may have been suspended between the check and the write.
-  if (const Status in_time = CheckDuration(); !in_time) return in_time.error();
-  if (const Status stored = CheckStored(index); !stored) return stored.error();
+  index_bytes_ = object->size();
+  if (const Status done = ConfirmCommit(repository_, index); !done) return done.error();
   return index;
 }
 

@@ -1,8 +1,9 @@
-// Writes one backup to a location. It stores only the files that the newest backup lacks, and reads
-// no rows. Storing the index commits the backup; pruning removes what a failed one leaves.
+// Writes one backup to a location. It stores only what the newest backup and the failed attempts
+// since then lack, and reads no rows. Storing the index commits the backup.
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -11,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/backup/location/owner.h"
 #include "client/backup/location/pack_writer.h"
 #include "client/backup/location/repository.h"
 #include "decree/backup.h"
@@ -20,7 +22,10 @@ namespace decree::bulk {
 struct UploadOptions {
   std::uint64_t cluster = 0;
   bool full = false;       // build on no earlier backup
-  bool take_over = false;  // the newest backup may be another cluster's
+  bool take_over = false;  // another cluster may own the location
+  // These are as in LocationBackupRequest.
+  StoreMetadata store = {};
+  std::chrono::milliseconds reread_limit = std::chrono::milliseconds::max();
 };
 
 struct CutTimes {
@@ -31,14 +36,15 @@ struct CutTimes {
 
 class Upload {
  public:
-  // kWrongCluster: the newest backup is another cluster's. kUnauthorized: it has another key.
+  // Claims the location if need be, and rereads packs. The errors are those of Acquire.
   static Result<std::unique_ptr<Upload>> Begin(const Repository& repository,
                                                const UploadOptions& options);
   // Use Begin.
-  Upload(const Repository& repository, const UploadOptions& options, std::uint64_t started_ms);
+  Upload(const Repository& repository, UploadOptions options, std::uint64_t started_ms,
+         const OwnedLocation& owned);
 
   const std::optional<BackupId>& base() const { return base_; }
-  // Why this is a full backup, if the newest one is damaged.
+  // The damage of the newest backup. Its damaged files are stored again.
   const Status& base_status() const { return base_status_; }
   std::uint32_t NodeOfBase(std::uint32_t shard_id) const;  // 0: none
   std::uint64_t bytes_uploaded() const { return packs_.bytes_uploaded() + index_bytes_; }
@@ -52,19 +58,21 @@ class Upload {
  private:
   using Content = std::pair<std::uint64_t, std::uint64_t>;  // a file's size and checksum
 
-  Status ChooseBase(const std::vector<ListedBackup>& backups);
-  void BuildOn(const BackupIndex& base);
+  Status FindReusable(const BackupListing& listing);
+  Result<std::optional<BackupIndex>> ChooseBase(const BackupListing& listing);
+  Status BuildOn(const BackupIndex& base, PackListing& packs);
   bool Reuse(IndexFile& file);
   Result<IndexFile> CopyFile(const BackupFile& file, const BackupSource& source,
                              std::string& piece);
-  Status CheckDuration() const;
-  Status CheckStored(const BackupIndex& index) const;
+  Result<std::string> Prepare(const BackupIndex& index);
+  void Withdraw(const Error& cause);
 
   const Repository& repository_;
-  const UploadOptions options_;
+  UploadOptions options_;
   const std::uint64_t started_ms_;  // by the store's clock
   const UploadId id_;
-  std::uint64_t newest_order_ms_ = 0;
+  const std::uint64_t min_order_ms_;
+  std::uint64_t reread_ms_;
   std::optional<BackupId> base_;
   Status base_status_;
   std::map<std::uint32_t, std::uint32_t> base_nodes_;  // by shard id

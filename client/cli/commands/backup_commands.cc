@@ -129,8 +129,14 @@ int Report(Context& context, const BackupArgs& args, const bulk::BackupReport& r
 
 int Report(Context& context, const std::string& location, const bulk::LocationBackupReport& run) {
   if (!run.base_status) {
-    context.err << "decree: warning: this is a full backup, because the previous one is damaged: "
+    context.err << "decree: warning: the previous backup is damaged, so its damaged files were "
+                   "stored again: "
                 << Printable(run.base_status.error().detail()) << '\n';
+  }
+  json::array lost;
+  for (const bulk::BackupId& id : run.lost) {
+    context.err << "decree: warning: the backup of " << FormatRfc3339(id.time_ms) << " is lost\n";
+    lost.emplace_back(id.time_ms);
   }
   const bulk::BackupIndex& index = run.index;
   const std::string base = run.base ? FormatRfc3339(run.base->time_ms) : "";
@@ -141,6 +147,9 @@ int Report(Context& context, const std::string& location, const bulk::LocationBa
   answer["time"] = index.id.time_ms;
   answer["bytes_uploaded"] = run.bytes_uploaded;
   answer["cluster"] = ToHex64(index.id.cluster);
+  answer["store"] = ToHex64(index.id.store);
+  answer["generation"] = index.id.generation;
+  answer["lost"] = std::move(lost);
   Table table{{"backup", location}, {}};
   table.rows = {{"time", FormatRfc3339(index.id.time_ms)},
                 {"shards", std::to_string(index.shards.size())},
@@ -184,7 +193,7 @@ int MakeDirectoryBackup(Context& context, CLI::App& command, const BackupArgs& a
   }
   if (!CheckLocalDirectory(context, "--base", options.base, TargetUse::kRead)) return kExitUsage;
   if (const std::string& name = options.directory;
-      name == "list" || name == "fetch" || name == "prune") {
+      name == "init" || name == "list" || name == "fetch" || name == "prune") {
     context.err << "decree: warning: this writes a backup to the directory ./" << name
                 << "; you may have meant `decree backups " << name << " URL`\n";
   }
@@ -374,7 +383,7 @@ void AddBackupCommand(CLI::App& app, Context& context) {
                    "If shards have lost their quorum, save what their surviving replicas hold, "
                    "and list the shards that are missing or may be old.");
   backup->add_flag("--take-over", args->take_over,
-                   "Write to a location whose newest backup belongs to another cluster.");
+                   "Claim a location that another cluster owns. Its backups then fail.");
   backup->callback([&context, args, backup, directory, verify] {
     if (!verify->parsed() && directory->count() == 0) throw CLI::RequiredError("DIR|URL");
     context.run = [args, backup, verifies = verify->parsed()](Context& c) {

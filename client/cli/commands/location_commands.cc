@@ -1,10 +1,11 @@
-// backups list|fetch|prune: the backups at a location. None of them needs a cluster.
+// backups init|list|fetch|prune: the backups at a location. None of them needs a cluster.
 #include <algorithm>
 #include <iostream>
 #include <memory>
 #include <vector>
 
 #include "client/backup/location/fetch.h"
+#include "client/backup/location/owner.h"
 #include "client/backup/location/prune.h"
 #include "client/bulk/backup_threads.h"
 #include "client/cli/bulk/backup_target.h"
@@ -69,22 +70,33 @@ Result<std::vector<BackupRow>> ReadBackupRows(const bulk::Repository& repository
 
 void ShowBackupRows(Context& context, const std::string& location,
                     const std::vector<BackupRow>& rows) {
-  Table table{{"TIME", "CLUSTER", "SIZE", "ONE INSTANT", "STATE"}, {}, "no backups"};
+  Table table{
+      {"TIME", "STORE", "GENERATION", "CLUSTER", "SIZE", "ONE INSTANT", "STATE"}, {}, "no backups"};
   json::array backups;
   for (const BackupRow& row : rows) {
     const char* const state = row.state                                ? "ok"
                               : row.state.error() == Errc::kCorruption ? "damaged"
                                                                        : "unreadable";
-    json::object backup{{"time", row.id.time_ms}, {"cluster", ToHex64(row.id.cluster)},
-                        {"bytes", nullptr},       {"one_instant", nullptr},
-                        {"state", state},         {"error", nullptr}};
-    std::vector<std::string> cells{FormatRfc3339(row.id.time_ms), ToHex64(row.id.cluster), "-", "-",
+    json::object backup{{"time", row.id.time_ms},
+                        {"cluster", ToHex64(row.id.cluster)},
+                        {"bytes", nullptr},
+                        {"one_instant", nullptr},
+                        {"state", state},
+                        {"error", nullptr},
+                        {"store", ToHex64(row.id.store)},
+                        {"generation", row.id.generation}};
+    std::vector<std::string> cells{FormatRfc3339(row.id.time_ms),
+                                   ToHex64(row.id.store),
+                                   std::to_string(row.id.generation),
+                                   ToHex64(row.id.cluster),
+                                   "-",
+                                   "-",
                                    state};
     if (row.bytes) {
       backup["bytes"] = *row.bytes;
       backup["one_instant"] = row.one_instant;
-      cells[2] = FormatBytes(static_cast<double>(*row.bytes));
-      cells[3] = row.one_instant ? "yes" : "no";
+      cells[4] = FormatBytes(static_cast<double>(*row.bytes));
+      cells[5] = row.one_instant ? "yes" : "no";
     }
     if (!row.state) backup["error"] = row.state.error().ToString();
     backups.push_back(std::move(backup));
@@ -92,6 +104,23 @@ void ShowBackupRows(Context& context, const std::string& location,
   }
   context.Show(json::object{{"location", location}, {"backups", std::move(backups)}}, table);
   context.out.flush();
+}
+
+int InitLocation(Context& context, const BackupTarget& target, const LocationArgs& /*args*/) {
+  if (HoldsSingleBackup(*target.location)) {
+    return context.FailWith(kExitPrecondition,
+                            target.location->name() + " holds a single backup, and is no location",
+                            "choose another directory");
+  }
+  const auto repository = bulk::Repository::Open(*target.location, objects::Access::kCreate);
+  if (!repository) return FailAtLocation(context, target, repository.error());
+  const Result<bool> existed = bulk::IsCreated(*repository);
+  if (!existed) return FailAtLocation(context, target, existed.error());
+  const Status created = bulk::CreateLocation(*repository);
+  if (!created) return FailAtLocation(context, target, created.error());
+  return context.Show(
+      json::object{{"location", repository->name()}, {"created", !*existed}},
+      {{"location", repository->name()}, {{"state", *existed ? "exists already" : "created"}}});
 }
 
 int ListBackups(Context& context, const BackupTarget& target, const LocationArgs& /*args*/) {
@@ -201,7 +230,7 @@ int PruneBackups(Context& context, const BackupTarget& target, const LocationArg
 void AddLocationCommands(CLI::App& app, Context& context) {
   auto* group = app.add_subcommand(
       "backups",
-      "List, fetch and prune the backups at a location.\n"
+      "Create a location, and list, fetch and prune its backups.\n"
       "A location is s3://BUCKET/PATH or file:///PATH, with the optional parameters endpoint, "
       "region and key_file. These commands need no cluster.");
   group->require_subcommand(1);
@@ -217,6 +246,10 @@ void AddLocationCommands(CLI::App& app, Context& context) {
       };
     });
   };
+  add("init",
+      "Create a location, so that decreed --restore-if-new may start an empty store there.\n"
+      "The first backup does that too. Repeating the command changes no backup.",
+      InitLocation);
   add("list",
       "List the backups, the oldest first.\n"
       "This reads their indexes. Only `decree backup verify` reads their data.",
