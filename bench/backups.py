@@ -17,7 +17,7 @@ from large_rows.report import CURRENT, Report
 from large_rows.runner import Row, Runner
 from large_rows.subject import Build, Sizes, Subject, Tools
 
-ROW_NAMES = ["cost", "restore", "throughput", "tenfold"]
+ROW_NAMES = ["cost", "restore", "disk", "throughput", "tenfold"]
 
 
 def parse_arguments() -> argparse.Namespace:
@@ -53,6 +53,7 @@ def main() -> int:
                       Sizes(keys=args.keys, rounds=args.rounds), args.tools, None)
     rows = {"cost": Row((location.cost,), filled=True),
             "restore": Row((location.restore,), filled=True),
+            "disk": Row((location.disk,), filled=True),
             "throughput": Row((functools.partial(location.throughput, args.every),), filled=True),
             "tenfold": Row((location.tenfold,))}
     report = Report([CURRENT])

@@ -6,6 +6,9 @@ peak RSS during the command, minus its RSS before.
 
 cost: a full backup, the backups of the idle store, and a fetch.
 restore: that backup into two new clusters, from the bucket and from the fetched directory.
+disk: the peak disk use of a restore from the bucket, which is that of the download and of one node.
+It is sampled, and the size of two average shards is subtracted. The restored store is that node's
+directory once it is idle.
 throughput: 64 requests in flight, half of them puts. Each interval between backups has four
 windows: the backup, a third of the rest for the compactions that it causes, and two calm ones. The
 reference is the mean of the calm windows before and after the backup. The control compares the two
@@ -22,6 +25,7 @@ import subprocess
 import tempfile
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -133,10 +137,42 @@ def restore(subject: Subject) -> Iterator[Figure]:
             yield Figure(f"restore from the {name}: s", costs[-1].seconds)
             yield Figure(f"restore from the {name}: command's CPU s", costs[-1].command_cpu_s)
             yield Figure(f"restore from the {name}: CPU s", costs[-1].cpu_s)
+            yield Figure(f"restore from the {name}: command's MiB", costs[-1].command_mib)
     local, remote = costs
     yield Figure("restore: command's CPU, bucket / directory",
                  remote.command_cpu_s / local.command_cpu_s)
     yield Figure("restore: CPU, bucket / directory", remote.cpu_s / local.cpu_s, at_most(1.4))
+
+
+def _allocated_mib(directory: Path) -> float:
+    blocks = {}  # by inode, because a checkpoint has hard links
+    for folder, _, names in os.walk(directory):
+        for name in names:
+            with contextlib.suppress(FileNotFoundError):
+                status = os.stat(os.path.join(folder, name))
+                blocks[status.st_ino] = status.st_blocks
+    return sum(blocks.values()) * 512 / 2**20
+
+
+def disk(subject: Subject) -> Iterator[Figure]:
+    with (_minio(subject) as s3, subject.scratch() as directory,
+          subject.settled_cluster(balancer=False) as cluster, ThreadPoolExecutor(1) as thread):
+        backup = json.loads(subject.command(subject.cluster, "-o", "json", "backup", s3.url()))
+        running = thread.submit(_cost, subject, cluster, "restore", s3.url(), "--scratch",
+                                str(directory))
+        samples = []
+        while not running.done():
+            samples.append((_allocated_mib(directory), _allocated_mib(cluster.entry.data)))
+            time.sleep(0.05)
+        running.result()
+        store_mib = _allocated_mib(cluster.entry.data)
+    peak_mib = max(map(sum, samples))
+    two_shards_mib = 2 * backup["bytes_uploaded"] / backup["shards"] / 2**20
+    yield Figure("restored store: MiB", store_mib)
+    yield Figure("peak download of a restore: MiB", max(download for download, _ in samples))
+    yield Figure("peak disk use of a restore: MiB", peak_mib)
+    yield Figure("peak disk use of a restore, less two shards / restored store",
+                 (peak_mib - two_shards_mib) / store_mib, at_most(1.3))
 
 
 def throughput(every_s: float, subject: Subject) -> Iterator[Figure]:
