@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <filesystem>
+#include <fstream>
 #include <functional>
 #include <map>
 #include <memory>
@@ -93,7 +94,8 @@ TEST_F(RestoreSourceTest, AFetchedBackupHasTheMetadataOfItsStoreInPrivateFiles) 
   node_->Backup(url_).value();
   const Repository repository = OpenRepository();
   BackupIndex index = repository.Choose(std::nullopt).value();
-  const StoreMetadata store{index.id.cluster};
+  const StoreMetadata store{7, 3, std::string("\0settings", 9)};
+  index.store = store;
   EXPECT_EQ(MakeLocationSource(repository, index, scratch_)->description().store, store);
   ASSERT_TRUE(Fetch(repository, index, dir_.Sub("fetched")));
   EXPECT_EQ(OpenDirectorySource(dir_.Sub("fetched")).value()->description().store, store);
@@ -101,6 +103,16 @@ TEST_F(RestoreSourceTest, AFetchedBackupHasTheMetadataOfItsStoreInPrivateFiles) 
   for (const auto& file : std::filesystem::recursive_directory_iterator(dir_.Sub("fetched"))) {
     EXPECT_EQ(file.status().permissions() & ~perms::owner_all, perms::none) << file.path();
   }
+}
+
+TEST_F(RestoreSourceTest, APackThatIsMarkedAsDamagedIsStillTried) {
+  Put(*node_, "key");
+  node_->Backup(url_).value();
+  OpenRepository().Choose(std::nullopt).value().ForEachExtent([this](const Extent& extent) {
+    std::ofstream(dir_.Sub("location/" + extent.pack.DamageMarkName())) << "mark";
+  });
+  ASSERT_TRUE(OpenRepository().ListPacks().value().begin()->second.damaged);
+  EXPECT_EQ(RestoreInto(*OpenNode("target"), {.timeout = kTimeout}, *Newest()).value().records, 1U);
 }
 
 TEST_F(RestoreSourceTest, TheHookRunsOnceBetweenTheChecksAndTheFirstWrite) {

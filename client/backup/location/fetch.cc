@@ -46,6 +46,7 @@ Status ShardFetcher::Begin(const std::string& directory, bool link_to_siblings) 
   options.shards = static_cast<std::uint32_t>(index_.shards.size());
   for (const IndexShard& shard : index_.shards) options.ranges.push_back({shard.id, shard.depth});
   options.begun_ms = index_.begun_ms;
+  options.store = index_.store;
   auto writer = BackupWriter::Begin(options);
   if (!writer) return writer.error();
   writer_ = *std::move(writer);

@@ -21,10 +21,12 @@ namespace {
 
 BackupDescription DescribeIndex(const BackupIndex& index) {
   BackupDescription description{.id = index.id.Name(),
-                                .store = {.id = index.id.cluster},
+                                .store = index.store,
                                 .cluster = index.id.cluster,
                                 .time_ms = index.id.time_ms,
-                                .begun_ms = index.begun_ms};
+                                .begun_ms = index.begun_ms,
+                                .gaps = {},
+                                .shard_bytes = {}};
   for (const IndexShard& shard : index.shards) {
     std::uint64_t& bytes = description.shard_bytes.emplace_back();
     for (const IndexFile& file : shard.files) bytes += file.bytes;
@@ -143,8 +145,11 @@ Status LocationSource::CompareSpace(std::uint64_t row_bytes) {
 
 Status LocationSource::Verify(const ProgressSink& progress) {
   failed_ = false;
-  const Result<PackListing> packs = repository_.ListPacks();
-  Status ready = packs ? CheckPacks(index_, *packs) : packs.error();
+  Result<PackListing> packs = repository_.ListPacks();
+  if (!packs) return Noted(packs.error());
+  // The damage of a marked pack may lie in the files of another backup.
+  for (auto& [id, pack] : *packs) pack.damaged = false;
+  Status ready = CheckPacks(index_, *packs);
   if (ready) ready = CreateScratch();
   if (!ready) return Noted(ready);
   const auto download = [this](std::uint32_t shard) {
@@ -181,7 +186,7 @@ Result<SourceShard> LocationSource::OpenShard(std::uint32_t shard) {
   }
   std::shared_ptr<DownloadedShard> files = on_disk_[shard];
   lock.unlock();
-  if (Status whole = present ? Status() : Download(index_.shards.at(shard), *files); !whole) {
+  if (const Status whole = present ? Status() : Download(index_.shards.at(shard), *files); !whole) {
     lock.lock();
     on_disk_.erase(shard);
     files.reset();  // before another download takes the place

@@ -16,7 +16,7 @@ struct ScratchOptions {
   std::string parent;  // of the directory for the download, which is removed with the source
   // Of a node that gets restored rows; empty: none is known. If it is on the file system of
   // `parent`, the rows need space there too.
-  std::string data_directory = {};
+  std::string data_directory{};  // NOLINT(readability-redundant-member-init): may be left out
   double share_of_rows = 1;  // that this directory gets
 };
 

@@ -44,8 +44,8 @@ class PrefixRestoreRun {
 
 Result<RestoreReport> PrefixRestoreRun::Run() {
   // How much of the backup has the prefix is not known.
-  if (Status fits = source_.CheckSpace(0); !fits) return fits.error();
-  if (Status whole = source_.Verify(request_.progress); !whole) return whole.error();
+  if (const Status fits = source_.CheckSpace(0); !fits) return fits.error();
+  if (const Status whole = source_.Verify(request_.progress); !whole) return whole.error();
   const ShardPhase phase{request_.dry_run ? "read" : "restore", source_.description().shards(),
                          std::min(kPrefixShardsAtOnce, source_.shards_at_once()),
                          request_.progress};

@@ -19,7 +19,8 @@ BackupDescription DescribeManifest(const BackupManifest& manifest) {
                                 .cluster = manifest.cluster,
                                 .time_ms = manifest.begun_ms,
                                 .begun_ms = manifest.begun_ms,
-                                .gaps = manifest.GapsById()};
+                                .gaps = manifest.GapsById(),
+                                .shard_bytes = {}};
   for (const BackupShard& shard : manifest.shards) {
     std::uint64_t& bytes = description.shard_bytes.emplace_back();
     for (const BackupFile& file : shard.files) bytes += file.bytes;
