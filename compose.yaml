@@ -6,7 +6,7 @@
 x-node: &node
   image: decree-node  # node1 builds it
   pull_policy: never
-  stop_grace_period: 30s
+  stop_grace_period: 45s
 
 x-settings: &settings
   DECREE_INSECURE: "true"  # any container on this file's network has full access

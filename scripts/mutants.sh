@@ -52,7 +52,6 @@ declare -A tests=(
   [POLL_SURVIVES_SPLIT]=${scenario/Split/Watch}APollThatWaits*
   [NEW_LEADER_IGNORES_HORIZON]=${scenario/Split/Watch}NoEventIsLost*
   [HISTORY_SURVIVES_A_RESTORE]=${scenario/Split/Watch}ACursorOf*
-  [RENEWED_FENCE_HAS_HELD]="build-bugs/tests/client/cli_test --gtest_filter=BackupFenceTest.*"
   [HOLDER_COUNTS_FROM_ANSWER]="build-bugs/tests/embedding/embedding_test --gtest_filter=*.ALate*"
   [SALVAGE_WITHOUT_CONSENT]="build-bugs/tests/embedding/embedding_test --gtest_filter=*.OnlyCons*"
   [SNAPSHOT_CHECKS_LOCKS_AT_PIN]="build-bugs/txn-check snapshot"
@@ -73,7 +72,9 @@ declare -A tests=(
   [VOTES_BEFORE_TRANSFER_KEPT]=${node}LostRowsTest.VotesFromBefore*
   [DAMAGED_REPLICA_TRIMS_LOG]=${scenario/Split/Repair}ASoleVoter*
   [MOUNT_POINT_ADOPTED]=${node}MissingDiskCheckTest.*
-  [RESTORE_WAIT_FORGOTTEN]=${scenario/Split/BackupAlarm}TheEndOfTheWait*
+  [FENCED_RESTORE_WRITES]=${scenario/Split/RestoreFact}NoAttempt*
+  [LATE_RESTORE_BEGINS]=${scenario/Split/RestoreFact}NoAttempt*
+  [STOP_SAVES_NOTHING]="python3 -B tests/cluster/run.py --build build-bugs -k scales_to_zero"
   [NEW_LEADER_RAISES_BACKUP_ALARM]=${scenario/Split/BackupAlarm}ANewLeader*
   [BACKUP_FLAG_DROPPED]=${scenario/Split/BackupAlarm}ALeaderWithout*
   [BACKUP_HIDES_DAMAGE]=${scenario/Split/Repair}ABackupFinds*

@@ -11,8 +11,7 @@ add_subdirectory(net)
 decree_library(decree_node
   SOURCES embedded/public_node.cc embedded/local_backend.cc embedded/open_stores.cc
     embedded/node_admin.cc embedded/node_access.cc
-  COLD embedded/node_backup.cc embedded/backup_host.cc embedded/backup_schedule.cc
-    embedded/backup_scheduler.cc embedded/startup_restore.cc
+  COLD embedded/node_backup.cc embedded/backup_host.cc
   DEPS decree_backup decree_net decree_client Boost::json)
 target_include_directories(decree_node PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)

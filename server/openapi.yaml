@@ -862,6 +862,85 @@ paths:
                        properties: {tokens: {type: array, items: {$ref: '#/components/schemas/Token'}}}}
         '401': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/tokens:export:
+    get:
+      tags: [cluster]
+      operationId: exportTokens
+      summary: Get the store's metadata for a backup, with the hashes of the tokens
+      description: Requires the role `admin`.
+      parameters: [{$ref: '#/components/parameters/timeout'}]
+      responses:
+        '200': {description: The store, content: {application/json: {schema: {$ref: '#/components/schemas/Store'}}}}
+        '401': {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/store:
+    get:
+      tags: [cluster]
+      operationId: getStore
+      summary: Get the store's identity, its restore and its schedule of backups
+      parameters: [{$ref: '#/components/parameters/timeout'}]
+      responses:
+        '200': {description: The store, content: {application/json: {schema: {$ref: '#/components/schemas/Store'}}}}
+        '401': {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/store:begin-restore:
+    post:
+      tags: [cluster]
+      operationId: beginRestore
+      summary: Begin or resume a restore, and refuse clients until it ends
+      description: A step of `decree restore`. Use that command instead.
+      parameters: [{$ref: '#/components/parameters/timeout'}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                after: {type: integer, description: The attempt that the store must still have}
+                backup: {type: string}
+                automatic: {type: boolean}
+      responses:
+        '200': {$ref: '#/components/responses/StoreChanged'}
+        '409': {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/store:end-restore:
+    post:
+      tags: [cluster]
+      operationId: endRestore
+      summary: End a restore, and admit clients
+      description: A step of `decree restore`, which first fences the attempt at every shard. Use that command instead.
+      parameters: [{$ref: '#/components/parameters/timeout'}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                attempt: {type: integer}
+                complete: {type: boolean, description: 'If false, the restore is abandoned'}
+                id: {type: string}
+                generation: {type: integer}
+                settings: {type: string}
+      responses:
+        '200': {$ref: '#/components/responses/StoreChanged'}
+        '409': {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/store:schedule:
+    post:
+      tags: [cluster]
+      operationId: recordSchedule
+      summary: Record the schedule of backups, or end it
+      description: Nodes with `--backup-to` call this. An empty object ends the schedule, as `decree backups off` does.
+      parameters: [{$ref: '#/components/parameters/timeout'}]
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/BackupSchedule'}}}
+      responses:
+        '200': {$ref: '#/components/responses/StoreChanged'}
+        '400': {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/admin/tokens/{id}:
     parameters: [{$ref: '#/components/parameters/tokenName'}, {$ref: '#/components/parameters/timeout'}]
     put:
@@ -1139,6 +1218,11 @@ components:
     Epoch: {description: The shard epoch known to the responding node; the highest if there are several shards. Absent with `snapshot`, schema: {type: integer}}
     Node: {description: The node that served or rejected the request, schema: {type: integer}}
   responses:
+    StoreChanged:
+      description: The change is recorded
+      content:
+        application/json:
+          schema: {type: object, required: [attempt], properties: {attempt: {type: integer, description: The attempt that has begun; otherwise 0}}}
     ToTheDashboard:
       description: Redirect to the dashboard; the body lists the main endpoints
       headers: {Location: {description: 'The relative reference `ui/`', schema: {type: string}}}
@@ -1364,9 +1448,10 @@ components:
             location: {type: string, description: The URL without its parameters}
             time: {type: [integer, 'null'], description: "Time of this cluster's newest backup in Unix milliseconds; null if none is known"}
             error: {type: [string, 'null'], description: Why the last attempt failed; null after a success}
+        restore: {$ref: '#/components/schemas/Restore'}
         nodes_awaiting_restore:
           type: array
-          description: Live nodes that serve no data yet because of `--restore-if-new`
+          description: Live nodes that serve no data because a restore is pending or unfinished
           items: {$ref: '#/components/schemas/Id'}
         alarms:
           type: array
@@ -1577,7 +1662,8 @@ components:
         kind:
           type: string
           description: >-
-            One of bootstrap, settings, plan_execute, token_set, token_drop; node_join, node_update
+            One of bootstrap, settings, plan_execute, token_set, token_drop; restore_begin, restore_end,
+            backups_on, backups_off; node_join, node_update
             (the outcome lists the changes), node_up, node_dead, node_drain, node_drained, format_level,
             node_remove, node_maintain; disk_drain, disk_undrain, disk_remove;
             move_ followed by a stage, move_cancel, move_pause,
@@ -1663,6 +1749,34 @@ components:
         properties:
           node: {$ref: '#/components/schemas/Id'}
           detail: {type: string}
+    Restore:
+      type: object
+      required: [state, attempt, backup, automatic]
+      properties:
+        state:
+          type: string
+          description: The nodes refuse clients while it is `pending` or `restoring`
+          x-extensible-enum: [none, pending, restoring, done, abandoned]
+        attempt: {type: integer, description: Grows with each change of the state}
+        backup: {type: string, description: Identifies the backup of the last restore}
+        automatic: {type: boolean, description: '`--restore-if-new` has begun that restore'}
+    BackupSchedule:
+      type: object
+      properties:
+        location: {type: string, description: The URL without its parameters}
+        every_ms: {type: integer}
+        time: {type: integer, description: Time of the last scheduled backup in Unix milliseconds; 0 if there was none}
+        content: {type: string, description: A digest by which a stop recognizes that nothing has changed since}
+    Store:
+      type: object
+      required: [id, generation, restore, schedule, settings]
+      properties:
+        id: {type: string, description: '16 hex digits, which stay the same through every restore'}
+        generation: {type: integer, description: Each restore starts a later one}
+        restore: {$ref: '#/components/schemas/Restore'}
+        schedule:
+          oneOf: [{$ref: '#/components/schemas/BackupSchedule'}, {type: 'null'}]
+        settings: {type: string, description: 'The settings as a backup holds them, in base64'}
     Token:
       type: object
       required: [name, role, prefix]

@@ -41,6 +41,19 @@ inline Status ForEachShard(std::uint32_t shards, std::uint32_t threads,
   return first;
 }
 
+// Interrupts the calling thread's work after `limit`, or when its present stop condition does.
+class TimeLimit {
+ public:
+  explicit TimeLimit(std::chrono::milliseconds limit)
+      : late_([deadline = std::chrono::steady_clock::now() + limit, outer = StopScope::current()] {
+          return std::chrono::steady_clock::now() >= deadline || (outer != nullptr && (*outer)());
+        }) {}
+
+ private:
+  const StopCondition late_;
+  const StopScope scope_{&late_};
+};
+
 // Runs `job` after each `interval`, on its own thread. The destructor waits for a running job.
 class PeriodicJob {
  public:

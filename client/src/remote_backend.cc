@@ -59,15 +59,16 @@ class MapFailureCourier final : public RemoteCourier {
 
 class RemoteBackend : public ClientBackend, public std::enable_shared_from_this<RemoteBackend> {
  public:
-  RemoteBackend(std::vector<std::string> endpoints, Keys keys, bool bulk)
+  RemoteBackend(std::vector<std::string> endpoints, Keys keys, Purpose purpose)
       : loop_(IoLoop::Start()),
         shared_(std::make_shared<LinkShared>()),
         courier_(*loop_, shared_, std::move(endpoints)),
-        router_(std::make_unique<Router>(
-            *loop_, courier_,
-            CallerOptions{
-                .max_window = SendWindow::kMost, .bulk = bulk, .hedge_first_contact = true})) {
+        router_(std::make_unique<Router>(*loop_, courier_,
+                                         CallerOptions{.max_window = SendWindow::kMost,
+                                                       .bulk = purpose == Purpose::kBulk,
+                                                       .hedge_first_contact = true})) {
     shared_->keys = std::move(keys);
+    shared_->restorer = purpose == Purpose::kRestore;
     courier_.UseMap([this] { return router_ ? router_->map() : nullptr; });
   }
   ~RemoteBackend() override { Close(); }
@@ -254,7 +255,8 @@ Status CheckEndpoints(const ClientOptions& options) {
 
 }  // namespace
 
-Result<std::shared_ptr<ClientBackend>> ConnectRemote(const ClientOptions& options, bool bulk) {
+Result<std::shared_ptr<ClientBackend>> ConnectRemote(const ClientOptions& options,
+                                                     Purpose purpose) {
   if (auto ok = CheckEndpoints(options); !ok) return ok.error();
   std::vector<std::string> endpoints;
   for (const std::string& endpoint : options.endpoints) {
@@ -263,7 +265,7 @@ Result<std::shared_ptr<ClientBackend>> ConnectRemote(const ClientOptions& option
   auto keys = LoadKeys(options);
   if (!keys) return keys.error();
   return std::shared_ptr<ClientBackend>(
-      std::make_shared<RemoteBackend>(std::move(endpoints), std::move(*keys), bulk));
+      std::make_shared<RemoteBackend>(std::move(endpoints), std::move(*keys), purpose));
 }
 
 }  // namespace decree::client

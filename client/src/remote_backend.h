@@ -1,6 +1,7 @@
 // Calls over the network: a thread of its own, a Router for retries, a courier for connections.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 
 #include "decree/client.h"
@@ -8,9 +9,14 @@
 
 namespace decree::client {
 
+enum class Purpose : std::uint8_t {
+  kOrdinary,
+  kBulk,     // as in CallerOptions
+  kRestore,  // the nodes serve it while they refuse other clients; it needs format level 8
+};
+
 // kInvalidArgument: no endpoint, or one that is not host:port.
-// `bulk`: as in CallerOptions.
 Result<std::shared_ptr<ClientBackend>> ConnectRemote(const ClientOptions& options,
-                                                     bool bulk = false);
+                                                     Purpose purpose = Purpose::kOrdinary);
 
 }  // namespace decree::client

@@ -28,7 +28,7 @@ enum class CommandKind : std::uint8_t {
   kBatch = 5,        // `ops`, all of them or none
   kClaim = 6,        // does nothing but remember its `once`: kv/routing/idempotency.h
   kWatch = 7,        // the shard is watched: its rows keep a history (kv/api/watch.h)
-  kSkip = 8,         // versions from now on are above `condition.version`: for a restore
+  kSkip = 8,         // later versions are above `condition.version`; also kv/api/restore.h
   // Format level 2; see kv/api/transaction.h.
   kCrossShardBatch = 9,   // as kBatch; the leader coordinates it, and it never reaches a log
   kTransactionStep = 10,  // `value` is a txn::Step, and `ops` are this shard's part of the batch

@@ -119,7 +119,8 @@ enum class FrameType : std::uint16_t {
   kResponse = 3,   // varint call id, RpcResponse
   kConsensus = 4,  // sequence of consensus::Envelope
   // 5 is kTokenFrame (kv/auth/token.h).
-  kClaim = 6,  // empty, before Hello: the sender's cluster has a member at the dialled address
+  kClaim = 6,     // empty, before Hello: the sender's cluster has a member at the dialled address
+  kRestorer = 7,  // empty, after Hello; level 8: this client is served during a restore
 };
 
 }  // namespace decree

@@ -26,10 +26,16 @@ const ShardEntry* ShardMap::Find(ShardId shard) const {
 }
 
 void ShardMap::GetPrefix(Reader& reader) {
+  const auto take = [&reader](std::pair<std::uint64_t, std::uint64_t> mark) {
+    Reader ahead = reader;
+    if (ahead.Varint() != mark.first || ahead.Varint() != mark.second) return false;
+    reader = ahead;
+    return true;
+  };
+  store = {};
+  if (take(kStoreMark)) Get(reader, store);
   children.clear();
-  Reader ahead = reader;
-  if (ahead.Varint() != kChildrenMark.first || ahead.Varint() != kChildrenMark.second) return;
-  reader = ahead;
+  if (!take(kChildrenMark)) return;
   Get(reader, children);
   if (children.empty() || children.rbegin()->first.value >= kMaxShards) reader.Fail();
 }

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "kv/api/restore.h"
 #include "kv/api/shard_ranges.h"
 #include "kv/base/codec.h"
 #include "kv/base/ids.h"
@@ -45,16 +46,19 @@ struct ShardMap {
   ShardEntry placement;            // where the placement group lives
   std::vector<NodeAddress> nodes;
   std::map<ShardId, ShardEntry> children = {};  // that splits have created
+  StoreStatus store = {};                       // from format level 8 on; clients do not get it
   DECREE_FIELDS(cluster, version, shards, placement, nodes)
 
-  // A map is part of other messages, so it cannot grow at its end. Its children come first instead,
-  // behind a cluster and version that no map has.
+  // A map is part of other messages, so it cannot grow at its end. The later fields come first
+  // instead, each behind a cluster and version that no map has.
   template <class Out>
   void PutPrefix(BasicWriter<Out>& writer) const {
+    if (store != StoreStatus()) Put(writer, std::pair(kStoreMark, store));
     if (!children.empty()) Put(writer, std::pair(kChildrenMark, children));
   }
   void GetPrefix(Reader& reader);
   static constexpr std::pair<std::uint64_t, std::uint64_t> kChildrenMark{0, UINT64_MAX};
+  static constexpr std::pair<std::uint64_t, std::uint64_t> kStoreMark{0, UINT64_MAX - 1};
 
   const ShardEntry* Find(ShardId shard) const;  // placement too; null: no such shard
   const NodeAddress* Address(NodeId node) const;

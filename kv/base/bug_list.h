@@ -487,8 +487,6 @@
       "watches stay attached to a feed that has skipped events")                                  \
   BUG(HISTORY_SURVIVES_A_RESTORE, "test", "kv/state/kv_apply.cc",                                 \
       "a watch from before a restore or unsafe recovery continues without a reset")               \
-  BUG(RENEWED_FENCE_HAS_HELD, "test", "client/backup/copy/backup_fence.cc",                       \
-      "a backup overlooks a fence that expired and was set again")                                \
   BUG(HOLDER_COUNTS_FROM_ANSWER, "test", "client/src/lock_holder.cc",                             \
       "a lock's holder counts a renewal from its response")                                       \
   BUG(POLL_SURVIVES_SPLIT, "test", "server/node/worker/kv_shard.cc",                              \
@@ -521,8 +519,12 @@
       "a split's compaction removes rows that a read snapshot needs (X28)")                       \
   BUG(MOUNT_POINT_ADOPTED, "test", "server/node/control/startup/missing_disk_check.cc",           \
       "an empty directory becomes a disk while the only copy of a shard is missing")              \
-  BUG(RESTORE_WAIT_FORGOTTEN, "test", "server/node/control/state/backup_monitor.cc",              \
-      "a node that restarts waits for restore_if_new again")                                      \
+  BUG(FENCED_RESTORE_WRITES, "test", "kv/state/kv_apply.cc",                                      \
+      "a shard applies the writes of a restore that was replaced or has ended")                   \
+  BUG(LATE_RESTORE_BEGINS, "test", "rebalance/placement/placement_store.cc",                      \
+      "a restorer that was paused after its checks begins in a store that serves")                \
+  BUG(STOP_SAVES_NOTHING, "test", "client/backup/schedule/last_backup.cc",                        \
+      "the last node stops without a backup of its unsaved writes")                               \
   BUG(NEW_LEADER_RAISES_BACKUP_ALARM, "test", "server/node/control/state/backup_monitor.cc",      \
       "a new placement leader calls the backups stale before it has listed them")                 \
   BUG(BACKUP_FLAG_DROPPED, "test", "server/node/placement/report_changes.cc",                     \

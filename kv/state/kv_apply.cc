@@ -8,6 +8,7 @@
 #include "kv/api/limits.h"
 #include "kv/api/payload.h"
 #include "kv/api/request_hash.h"
+#include "kv/api/restore.h"
 #include "kv/api/shard_ranges.h"
 #include "kv/api/split.h"
 #include "kv/base/bug.h"
@@ -25,6 +26,18 @@ bool IsSortedLoad(const CommandView& command) {
   constexpr std::size_t kMinOps = 64;
   return command.ops.size() >= kMinOps &&
          std::ranges::is_sorted(command.ops, {}, &BatchOpView::key);
+}
+
+// Whether a later attempt, or the end of the restore, has fenced this one. A kSkip that passes
+// fences all earlier ones.
+Result<bool> IsFenced(std::uint64_t attempt, CommandKind kind, RowWriter& rows) {
+  const StoredRow row = rows.Get(kRestoreFenceKey);
+  if (!row) return row.error();
+  const Result<std::uint64_t> lowest = *row ? Decode<std::uint64_t>(**row) : std::uint64_t{0};
+  if (!lowest) return lowest.error();
+  if (attempt < *lowest) return !DECREE_BUG(FENCED_RESTORE_WRITES);
+  if (kind == CommandKind::kSkip) rows.Put(kRestoreFenceKey, Encode(attempt));
+  return false;
 }
 
 }  // namespace
@@ -260,6 +273,11 @@ Result<CommandResult> KvApply::Run(const CommandView& command, AppliedSlot* appl
   }
   if (command.kind == CommandKind::kSweep) return Sweep(command);
   if (command.kind == CommandKind::kRecount) return ApplyRecount(command);
+  if (const std::uint64_t attempt = rules_.fences_restores ? RestoreAttemptOf(command) : 0) {
+    const Result<bool> fenced = IsFenced(attempt, command.kind, rows_);
+    if (!fenced) return fenced.error();
+    if (*fenced) return FailedResult(Errc::kImpossible, "this restore was replaced or has ended");
+  }
   if (transactions_.locks().Blocks(command, facts_.time_ms)) return txn::LockConflict();
   if (command.kind == CommandKind::kPut || command.kind == CommandKind::kDelete) {
     return Mutate(command);

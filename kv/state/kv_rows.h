@@ -6,6 +6,7 @@
 //   "mhash"                    MachineFacts::apply_hash, once it has begun
 //   "mfacts"                   format, MachineFacts; in format 2 also SplitFacts
 //   "mlimits"                  MachineFacts::limits, from format level 4 on
+//   "mrestore"                 the lowest attempt of a restore that may write (kv/api/restore.h)
 //   "lcompacted"               KvMachine::compacted_depth; the only row that is not replicated
 //   "d" key                    format, version, expires_at_ms (0: never), value bytes to the end
 //   "e" expires_at_ms key      size of the value: which data rows expire, earliest first
@@ -42,6 +43,7 @@ inline constexpr std::string_view kFactsKey = "mfacts";
 inline constexpr std::string_view kClockOffsetKey = "mclock";
 inline constexpr std::string_view kApplyHashKey = "mhash";
 inline constexpr std::string_view kLimitsKey = "mlimits";
+inline constexpr std::string_view kRestoreFenceKey = "mrestore";
 inline constexpr std::string_view kCompactedDepthKey = "lcompacted";
 inline constexpr std::string_view kOnceBytesKey = "monce";
 inline constexpr std::string_view kForgottenSessionsKey = "msessions";

@@ -20,6 +20,7 @@ struct SlotRules {
   bool opens_implicit_sessions = false;  // kv/api/implicit_session.h
   bool spills_sessions = false;          // otherwise an evicted session ends
   bool compares_repeats = false;         // kv/api/request_hash.h
+  bool fences_restores = false;          // kv/api/restore.h
 };
 
 inline SlotRules RulesOfSlot(std::uint8_t payload_format) {
@@ -32,6 +33,7 @@ inline SlotRules RulesOfSlot(std::uint8_t payload_format) {
       .spills_sessions =
           payload_format >= kLevel6PayloadFormat || DECREE_BUG(OLD_SLOT_SPILLS_SESSIONS),
       .compares_repeats = payload_format >= kLevel8PayloadFormat,
+      .fences_restores = payload_format >= kLevel8PayloadFormat,
   };
 }
 

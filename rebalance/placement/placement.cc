@@ -51,6 +51,22 @@ void Describe(const BootstrapAtLevel& change, DecreeRecord& record) {
 void Describe(const Founding& change, DecreeRecord& record) {
   Describe(Bootstrap{change.cluster, std::max(change.shards, 1U), change.replicas, {}}, record);
 }
+void Describe(const BootstrapToRestore& change, DecreeRecord& record) {
+  std::visit([&record](const auto& bootstrap) { Describe(bootstrap, record); }, change.bootstrap);
+}
+void Describe(const BeginRestore& change, DecreeRecord& record) {
+  record.kind = "restore_begin";
+  record.reason = change.backup;
+}
+void Describe(const EndRestore& change, DecreeRecord& record) {
+  record.kind = "restore_end";
+  record.reason = change.complete ? "restored as generation " + std::to_string(change.generation)
+                                  : "the store serves what it holds";
+}
+void Describe(const SetBackupSchedule& change, DecreeRecord& record) {
+  record.kind = change.location.empty() ? "backups_off" : "backups_on";
+  record.reason = change.location;
+}
 void Describe(const JoinAtLevel& change, DecreeRecord& record) { Describe(change.join, record); }
 void Describe(const RaiseFormatLevel& change, DecreeRecord& record) {
   record.kind = "format_level";
@@ -252,6 +268,11 @@ CommandResult PlacementState::Apply(Slot slot, WallMs time_ms, const PlacementCo
   if (const auto* history = std::get_if<MonitorHistory>(&command.change)) {
     return On(*history, {slot, time_ms});
   }
+  // The decree log does not get a line for each backup.
+  const auto* schedule = std::get_if<SetBackupSchedule>(&command.change);
+  if (schedule && schedule->location == backup_schedule_.location) {
+    return On(*schedule, {slot, time_ms});
+  }
   DecreeRecord record;
   record.slot = slot.value;
   record.time_ms = time_ms;
@@ -261,9 +282,9 @@ CommandResult PlacementState::Apply(Slot slot, WallMs time_ms, const PlacementCo
       [&](const auto& change) {
         Describe(change, record);
         using Change = std::decay_t<decltype(change)>;
-        const bool first = std::is_same_v<Change, Bootstrap> ||
-                           std::is_same_v<Change, BootstrapAtLevel> ||
-                           std::is_same_v<Change, Founding>;
+        const bool first =
+            std::is_same_v<Change, Bootstrap> || std::is_same_v<Change, BootstrapAtLevel> ||
+            std::is_same_v<Change, Founding> || std::is_same_v<Change, BootstrapToRestore>;
         if (!first && !bootstrapped()) return Refuse(Errc::kUnavailable, "there is no cluster yet");
         return On(change, now);
       },
@@ -431,6 +452,7 @@ ShardMap PlacementState::Map() const {
   map.cluster = cluster_;
   map.version = version_;
   map.placement = placement_.entry;
+  map.store = store_.status;
   for (const ShardRecord& shard : shards_) {
     if (shard.id.value < ranges_.roots()) {
       map.shards.push_back(shard.entry);

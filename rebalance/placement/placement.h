@@ -73,6 +73,9 @@ class PlacementState {
   Status CheckSplit(ShardId shard) const;
   const SplitWaits& split_waits() const { return split_waits_; }
   const MonitorHistory& monitor_history() const { return monitor_history_; }
+  const StoreRecord& store() const { return store_; }
+  const BackupScheduleRecord& backup_schedule() const { return backup_schedule_; }
+  std::string SaveSettings(bool with_tokens) const;  // for a backup; see EndRestore
   bool IsSplitting(ShardId id) const;
   bool IsNextChild(ShardId id) const;  // the id that the next split of its parent creates
   const ShardRecord& placement() const { return placement_; }
@@ -151,6 +154,12 @@ class PlacementState {
   CommandResult On(const ChangeLevel5Settings& change, const Moment& now);
   CommandResult On(const SetDiskUse& change, const Moment& now);
   CommandResult On(const MonitorHistory& change, const Moment& now);
+  CommandResult On(const BootstrapToRestore& change, const Moment& now);
+  CommandResult On(const BeginRestore& change, const Moment& now);
+  CommandResult On(const EndRestore& change, const Moment& now);
+  CommandResult On(const SetBackupSchedule& change, const Moment& now);
+  CommandResult RestoreSettings(const std::string& encoded, const Moment& now);
+  void SetRestorePhase(RestorePhase phase, const Moment& now);
   void PlaceFirstReplicas();
   CommandResult Register(const RegisterNode& change, const Moment& now);
   CommandResult Start(const StartMove& change, ShardRecord& shard, bool approved,
@@ -191,6 +200,8 @@ class PlacementState {
   void TouchRoots();
   void TouchSplitWaits();
   void TouchMonitorHistory();
+  void TouchStore();
+  void TouchBackupSchedule();
   void TouchNode(NodeId id);
   void TouchShard(ShardId id);
   void TouchMove(MoveId id);
@@ -213,6 +224,8 @@ class PlacementState {
   ShardRanges ranges_;
   SplitWaits split_waits_;
   MonitorHistory monitor_history_;
+  StoreRecord store_;
+  BackupScheduleRecord backup_schedule_;
   ShardRecord placement_;
   std::map<MoveId, MoveRecord> moves_;
   MoveId last_move_;

@@ -14,6 +14,7 @@
 #include "rebalance/placement/monitor_history.h"
 #include "rebalance/placement/placement_records.h"
 #include "rebalance/placement/split_waits.h"
+#include "rebalance/placement/store_records.h"
 
 namespace decree::rebalance {
 
@@ -229,12 +230,18 @@ struct SetDiskUse {
   DiskUse use = DiskUse::kInUse;
   DECREE_FIELDS(node, disk, use)
 };
+// Level 8: the first decree of a cluster that admits no client until its restore has ended.
+struct BootstrapToRestore {
+  std::variant<BootstrapAtLevel, Founding> bootstrap;
+  DECREE_FIELDS(bootstrap)
+};
 using PlacementChange =
     std::variant<Bootstrap, RegisterNode, SetNodeState, StartMove, AdvanceMove, CancelMove,
                  ChangeSettings, PauseMove, Maintain, ApprovePlan, NoteTransfer, RememberAnswer,
                  FollowLog, SetToken, DropToken, BootstrapAtLevel, JoinAtLevel, RaiseFormatLevel,
                  NoteComparison, ChangeLevel3Settings, StartSplit, SetSplitWaits, Founding,
-                 ChangeLevel5Settings, SetDiskUse, MonitorHistory>;
+                 ChangeLevel5Settings, SetDiskUse, MonitorHistory, BootstrapToRestore, BeginRestore,
+                 EndRestore, SetBackupSchedule>;
 struct PlacementCommand {
   NodeId proposer;
   PlacementChange change;

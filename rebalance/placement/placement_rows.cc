@@ -11,6 +11,8 @@
 //   ph                    the setting disk_high_percent, once it was set; from level 5 on
 //   pe                    the setting follower_reads, likewise
 //   pq + node (4 bytes), disk index (4 bytes)   DiskUse, once it was set; from level 5 on
+//   po                    StoreRecord, once the store awaited a restore; from level 8 on
+//   pb                    BackupScheduleRecord, once it was set; from level 8 on
 //   pi + name             RememberAnswer
 //   pt                    slot of the last change of a token
 //   pt + name             TokenEntry
@@ -38,6 +40,8 @@ constexpr char kRootsRow[] = "pr";
 constexpr char kSplitSettingsRow[] = "pl";
 constexpr char kSplitWaitsRow[] = "pw";
 constexpr char kMonitorHistoryRow[] = "py";
+constexpr char kStoreRow[] = "po";
+constexpr char kBackupScheduleRow[] = "pb";
 constexpr char kDiskHighMarkRow[] = "ph";
 constexpr char kFollowerReadsRow[] = "pe";
 
@@ -120,6 +124,8 @@ void PlacementState::TouchDiskUse(NodeId node, std::uint32_t disk) {
 void PlacementState::TouchRoots() { changed_.insert(kRootsRow); }
 void PlacementState::TouchSplitWaits() { changed_.insert(kSplitWaitsRow); }
 void PlacementState::TouchMonitorHistory() { changed_.insert(kMonitorHistoryRow); }
+void PlacementState::TouchStore() { changed_.insert(kStoreRow); }
+void PlacementState::TouchBackupSchedule() { changed_.insert(kBackupScheduleRow); }
 void PlacementState::TouchNode(NodeId id) { changed_.insert(RowKey(id)); }
 void PlacementState::TouchShard(ShardId id) { changed_.insert(RowKey(id)); }
 void PlacementState::TouchMove(MoveId id) { changed_.insert(RowKey(id)); }
@@ -154,6 +160,10 @@ std::optional<std::string> PlacementState::EncodeRow(const std::string& key) con
       return Encode(split_waits_);
     case 'y':
       return Encode(monitor_history_);
+    case 'o':
+      return Encode(store_);
+    case 'b':
+      return Encode(backup_schedule_);
     case 'e':
       return Encode(settings_.follower_reads);
     case 'h':
@@ -212,6 +222,8 @@ bool PlacementState::DecodeRow(const std::string& key, const std::string& value)
   if (key == kSplitSettingsRow) return DecodeInto(settings_.split, value);
   if (key == kSplitWaitsRow) return DecodeInto(split_waits_, value);
   if (key == kMonitorHistoryRow) return DecodeInto(monitor_history_, value);
+  if (key == kStoreRow) return DecodeInto(store_, value);
+  if (key == kBackupScheduleRow) return DecodeInto(backup_schedule_, value);
   if (key == kDiskHighMarkRow) {
     settings_.disk_high_percent_is_set = true;
     return DecodeInto(settings_.disk_high_percent, value);
@@ -297,6 +309,7 @@ std::vector<std::pair<std::string, std::string>> RowsOf(const RebuiltPlacement& 
   const upgrade::PlacementRules rules = upgrade::RulesOfPlacement(rebuilt.format_level);
   if (rules.records_level) rows[kFormatLevelRow] = Encode(rebuilt.format_level);
   if (rules.verifies_by_checksums) rows[kMoveVerifyRow] = Encode(MoveVerify::kChecksums);
+  if (map.store != StoreStatus()) rows[kStoreRow] = Encode(StoreRecord{map.store});
   if (rebuilt.splits) rows[kSplitSettingsRow] = Encode(SplitSettings{.automatic = true});
   if (rebuilt.tokens.version.slot != 0) rows[kTokensRow] = Encode(rebuilt.tokens.version.slot);
   for (const TokenEntry& token : rebuilt.tokens.tokens) {

@@ -99,5 +99,9 @@ int decree_restore_with_options(decree_t* db, const char* directory,
   });
 }
 
+int decree_abandon_restore(decree_t* db, decree_error_t** error) {
+  return WithNode(db, Effect::kWrite, error, [](Node& node) { return node.AbandonRestore(); });
+}
+
 }  // extern "C"
 }  // namespace decree::c_api

@@ -86,13 +86,14 @@ int decree_read_keys_again(decree_t* db, decree_error_t** error) {
   return WithNode(db, Effect::kNone, error, [](Node& node) { return node.ReadKeysAgain(); });
 }
 
-void decree_close(decree_t* db) {
+void decree_close(decree_t* db) { decree_close_and_report(db, nullptr); }
+
+int decree_close_and_report(decree_t* db, decree_error_t** error) {
   // Time for a member of a cluster to hand over the shards that it leads.
   static constexpr std::chrono::seconds kGrace{5};
   const std::unique_ptr<decree_t> owned(db);
-  Guard(Effect::kNone, nullptr, [&]() -> Status {
-    if (owned && owned->node) owned->node->Stop(kGrace);
-    return {};
+  return Guard(Effect::kNone, error, [&] {
+    return owned && owned->node ? owned->node->StopAndReport(kGrace) : Status();
   });
 }
 

@@ -19,7 +19,7 @@
 #include "server/daemon/orphaned_locks.h"
 #include "server/daemon/recover.h"
 #include "server/daemon/service_notify.h"
-#include "server/embedded/backup_scheduler.h"
+#include "server/embedded/backup_host.h"
 #include "server/net/address.h"
 #include "server/net/memory_limit.h"
 #include "server/net/server.h"
@@ -63,7 +63,7 @@ class Daemon {
   const LogSink log_;
   ServiceNotify notify_{::getenv};
   std::unique_ptr<net::Server> server_;
-  std::unique_ptr<BackupScheduler> backups_;
+  std::unique_ptr<bulk::BackupScheduler> backups_;
   std::optional<WorkersPulse> pulse_;
   std::shared_ptr<Readiness> readiness_ = std::make_shared<Readiness>();
 };
@@ -186,11 +186,12 @@ int Daemon::Serve() {
   for (const int signal : {SIGTERM, SIGINT}) ::signal(signal, [](int) { ::_exit(1); });
   const sigset_t set = OurSignals();
   ::pthread_sigmask(SIG_UNBLOCK, &set, nullptr);
+  const bool saved = code != 0 || !backups_ || backups_->Finish();
   backups_.reset();
   server_->Stop(code == 0 ? kGrace : Duration{0});
   server_.reset();
   Log(LogLevel::kInfo, "stopped");
-  return code;
+  return saved ? code : 1;
 }
 
 // Meanwhile a service manager that watches this process hears of it, as long as all workers get to
@@ -239,7 +240,7 @@ bool Daemon::OnReady() {
     const Status begun = ReleaseOrphanedLocks(dir, *server_);
     if (!begun) Log(LogLevel::kError, "cannot release orphaned locks: " + begun.error().ToString());
   }
-  auto backups = BackupScheduler::Start(*server_, config_.server);
+  auto backups = StartBackupScheduler(*server_, config_.server);
   if (!backups) {
     Fail("cannot start backups", backups.error());
     return false;

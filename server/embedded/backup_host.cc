@@ -1,110 +1,92 @@
 #include "server/embedded/backup_host.h"
 
 #include <future>
+#include <mutex>
 #include <utility>
 
-#include "client/bulk/backup_threads.h"
 #include "kv/base/check.h"
-#include "kv/base/interrupt.h"
-#include "kv/base/time_text.h"
 #include "server/embedded/node_access.h"
 
 namespace decree {
+namespace {
 
-BackupHost::BackupHost(net::Server& server) : server_(server), cluster_(server.core().cluster()) {
-  DECREE_CHECK(cluster_ != ClusterId{});
-  gate_->Open(AccessTo(server));
-}
-
-void BackupHost::Disconnect() {
-  gate_->RefuseCalls();
-  gate_->Shut();
-}
-
-void BackupHost::WithCore(const std::function<void(node::NodeCore&)>& use) const {
-  gate_->Enter([&](const NodeGate::Access& /*access*/) { use(server_.core()); });
-}
-
-bool BackupHost::LeadsPlacement() const {
-  bool leads = false;
-  WithCore([&leads](const node::NodeCore& core) { leads = core.LeadsPlacement(); });
-  return leads;
-}
-
-bool BackupHost::AwaitsRestore() const {
-  bool awaits = true;
-  WithCore([&awaits](const node::NodeCore& core) { awaits = core.AwaitsRestore(); });
-  return awaits;
-}
-
-bool BackupHost::NeverAdmittedClients() const {
-  bool never = false;
-  WithCore([&never](const node::NodeCore& core) { never = core.NeverAdmittedClients(); });
-  return never;
-}
-
-Status BackupHost::EndRestoreWait() {
-  constexpr std::chrono::milliseconds kStopCheckInterval{50};
-  const auto saved = std::make_shared<std::promise<Status>>();
-  std::future<Status> result = saved->get_future();
-  WithCore([&saved](node::NodeCore& core) {
-    core.EndRestoreWait([saved](Status status) { saved->set_value(std::move(status)); });
-  });
-  while (result.wait_for(kStopCheckInterval) != std::future_status::ready) {
-    if (Interrupted()) return GivenUp();
+class NodeBackupHost final : public bulk::BackupHost {
+ public:
+  explicit NodeBackupHost(net::Server& server)
+      : server_(server), cluster_(server.core().cluster()), node_(server.core().id()) {
+    DECREE_CHECK(cluster_ != ClusterId{});
+    gate_->Open(AccessTo(server));
   }
-  return result.get();
-}
 
-Client BackupHost::NewClient() const { return Client(MakeLocalBackend(gate_), kBulkTimeout); }
+  void Disconnect() override {
+    gate_->RefuseCalls();
+    gate_->Shut();
+  }
 
-void BackupHost::Log(LogLevel level, const std::string& line) const {
-  gate_->Enter([&](const NodeGate::Access& /*access*/) {
-    if (server_.log()) server_.log()(level, line);
-  });
-}
+  ClusterId cluster() const override { return cluster_; }
+  NodeId node() const override { return node_; }
+  bool HasPeers() const override { return Ask(&node::NodeCore::HasPeers, false); }
+  bool LeadsPlacement() const override { return Ask(&node::NodeCore::LeadsPlacement, false); }
+  bool AwaitsRestore() const override { return Ask(&node::NodeCore::awaits_restore, true); }
 
-void BackupHost::Update(const std::function<void(node::BackupState&)>& change) {
-  const std::lock_guard lock(mutex_);
-  change(state_);
-  WithCore([this](node::NodeCore& core) { core.SetBackupState(state_); });
-}
-
-Status BackupHost::ReportIfSlow(const std::string& location, std::chrono::milliseconds slow_after,
-                                const std::function<Status()>& attempt) {
-  const std::string slow = "the attempt that began at " + FormatRfc3339(bulk::WallMsNow()) +
-                           " has not finished: " + location +
-                           " is slow or does not respond, or there is much to copy";
-  const bulk::PeriodicJob watchdog(slow_after, [&] {
-    Update([&slow](node::BackupState& state) {
-      if (state.error.empty()) state.error = slow;
+  void RefuseClients(std::chrono::milliseconds grace) override {
+    const auto drained = std::make_shared<std::promise<void>>();
+    const std::future<void> done = drained->get_future();
+    WithCore([&](node::NodeCore& core) {
+      core.RefuseClients(grace, [drained] { drained->set_value(); });
     });
-  });
-  return attempt();
-}
-
-Result<bulk::LocationBackupReport> BackupHost::BackUp(const bulk::Repository& repository,
-                                                      bool take_over) {
-  const auto count = [this](std::uint64_t bytes) {
-    Update([bytes](node::BackupState& state) { state.uploaded_bytes += bytes; });
-  };
-  LocalNodeCaller calls(*gate_);
-  Client db = NewClient();
-  Result<bulk::LocationBackupReport> report = bulk::BackUpToLocation(
-      repository, {.take_over = take_over, .timeout = kBulkTimeout, .on_uploaded = count}, calls,
-      db);
-  if (!report) return report;
-  const std::uint64_t time_ms = report->index.id.time_ms;
-  Update([time_ms](node::BackupState& state) { state.time_ms = time_ms; });
-  if (!report->base_status) {
-    Log(LogLevel::kWarn, "stored the damaged files of the previous backup again: " +
-                             report->base_status.error().detail());
+    done.wait_for(grace);
   }
-  Log(LogLevel::kInfo, "stored the backup of " + FormatRfc3339(time_ms) + " at " +
-                           repository.name() + ": uploaded " +
-                           std::to_string(report->bytes_uploaded) + " of " +
-                           std::to_string(report->index.Bytes()) + " bytes");
-  return report;
+
+  Client NewClient() const override {
+    return Client(MakeLocalBackend(gate_, /*restorer=*/true), bulk::kHostTimeout);
+  }
+  client::NodeCaller& calls() override { return calls_; }
+
+  void Log(LogLevel level, const std::string& line) const override {
+    gate_->Enter([&](const NodeGate::Access& /*access*/) {
+      if (server_.log()) server_.log()(level, line);
+    });
+  }
+
+  void Update(const std::function<void(BackupState&)>& change) override {
+    const std::lock_guard lock(mutex_);
+    change(state_);
+    WithCore([this](node::NodeCore& core) { core.SetBackupState(state_); });
+  }
+
+ private:
+  void WithCore(const std::function<void(node::NodeCore&)>& use) const {
+    gate_->Enter([&](const NodeGate::Access& /*access*/) { use(server_.core()); });
+  }
+  template <class Question>
+  bool Ask(Question question, bool if_gone) const {
+    bool answer = if_gone;
+    WithCore([&](const node::NodeCore& core) { answer = (core.*question)(); });
+    return answer;
+  }
+
+  net::Server& server_;  // valid only inside the gate
+  const std::shared_ptr<NodeGate> gate_ = std::make_shared<NodeGate>();
+  LocalNodeCaller calls_{*gate_};
+  const ClusterId cluster_;
+  const NodeId node_;
+  std::mutex mutex_;
+  BackupState state_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<bulk::BackupScheduler>> StartBackupScheduler(net::Server& server,
+                                                                    const NodeOptions& options) {
+  if (options.backup_to.empty()) return std::unique_ptr<bulk::BackupScheduler>();
+  Result<objects::Location> location = objects::Location::Parse(options.backup_to);
+  if (!location) return location.error();
+  return std::make_unique<bulk::BackupScheduler>(
+      std::make_unique<NodeBackupHost>(server),
+      bulk::ScheduleOptions{*std::move(location), options.backup_every, options.backup_keep_all,
+                            options.backup_keep, options.backup_stop_timeout,
+                            options.restore_if_new, options.dirs});
 }
 
 }  // namespace decree

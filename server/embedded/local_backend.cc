@@ -7,6 +7,7 @@
 #include "decree/detail/answer_once.h"
 #include "kv/base/own_thread.h"
 #include "kv/routing/router.h"
+#include "server/node/common/backup_state.h"
 
 namespace decree {
 namespace {
@@ -19,8 +20,8 @@ Error Gone() { return {Errc::kShuttingDown, kGone}; }
 
 class LocalBackend : public ClientBackend, public std::enable_shared_from_this<LocalBackend> {
  public:
-  explicit LocalBackend(std::shared_ptr<NodeGate> gate,
-                        std::shared_ptr<const ReadSnapshotId> snapshot = nullptr);
+  LocalBackend(std::shared_ptr<NodeGate> gate, bool restorer,
+               std::shared_ptr<const ReadSnapshotId> snapshot = nullptr);
   ~LocalBackend() override = default;
 
   void Start(std::uint64_t call, Operation operation,
@@ -45,7 +46,7 @@ class LocalBackend : public ClientBackend, public std::enable_shared_from_this<L
   }
   std::shared_ptr<ClientBackend> HereAsOf(
       const std::shared_ptr<const ReadSnapshotId>& snapshot) override {
-    return std::make_shared<LocalBackend>(gate_, snapshot);
+    return std::make_shared<LocalBackend>(gate_, restorer_, snapshot);
   }
   void Cancel(std::uint64_t call) override;
   void Admin(AdminCall call, std::function<void(Result<AdminReply>)> done) override;
@@ -68,22 +69,27 @@ class LocalBackend : public ClientBackend, public std::enable_shared_from_this<L
   void WithReader(const Read& read) {
     if (closed_ || gate_->refusing()) return;
     gate_->Enter([this, &read](const NodeGate::Access& access) {
+      if (IsRefused(access)) return;
       snapshot_ ? read(access.reader->AsOf(*snapshot_)) : read(*access.reader);
     });
+  }
+  bool IsRefused(const NodeGate::Access& access) const {
+    return access.awaits_restore != nullptr && *access.awaits_restore && !restorer_;
   }
   bool GetHere(std::string_view key, Consistency consistency, ReadResult& row);
   std::size_t WorkerOf(const Operation& operation) const;
   bool PostTo(std::size_t worker, std::function<void(const NodeGate::Access&)> task);
 
   const std::shared_ptr<NodeGate> gate_;
+  const bool restorer_;
   const std::shared_ptr<const ReadSnapshotId> snapshot_;  // of direct reads; may be null
   std::vector<std::shared_ptr<Calls>> calls_;  // one a worker, each used on that worker only
   std::atomic<bool> closed_{false};
 };
 
-LocalBackend::LocalBackend(std::shared_ptr<NodeGate> gate,
+LocalBackend::LocalBackend(std::shared_ptr<NodeGate> gate, bool restorer,
                            std::shared_ptr<const ReadSnapshotId> snapshot)
-    : gate_(std::move(gate)), snapshot_(std::move(snapshot)) {
+    : gate_(std::move(gate)), restorer_(restorer), snapshot_(std::move(snapshot)) {
   gate_->Enter([this](const NodeGate::Access& access) {
     for (std::size_t i = 0; i < access.workers.size(); ++i) {
       calls_.push_back(std::make_shared<Calls>());
@@ -127,6 +133,9 @@ void LocalBackend::Start(std::uint64_t call, Operation operation,
   auto shared = std::make_shared<Operation>(std::move(operation));
   PostTo(worker,
          [self = shared_from_this(), worker, call, shared, once](const NodeGate::Access& access) {
+           if (self->IsRefused(access)) {
+             return once->Answer(FailedOperation({Errc::kUnavailable, node::kAwaitsRestore}));
+           }
            Router& router = access.router(worker);
            self->gate_->ranges.Offer(router.ranges());
            if (self->gate_->shards == 0 && router.map()) {
@@ -245,8 +254,8 @@ void NodeGate::Shut() {
   for (int inside = inside_; inside != 0; inside = inside_) inside_.wait(inside);
 }
 
-std::shared_ptr<ClientBackend> MakeLocalBackend(std::shared_ptr<NodeGate> gate) {
-  return std::make_shared<LocalBackend>(std::move(gate));
+std::shared_ptr<ClientBackend> MakeLocalBackend(std::shared_ptr<NodeGate> gate, bool restorer) {
+  return std::make_shared<LocalBackend>(std::move(gate), restorer);
 }
 
 }  // namespace decree

@@ -36,6 +36,7 @@ class NodeGate {
     // NodeCore::Call. From any thread.
     std::function<void(NodeId, RpcRequest, RpcReply)> call;
     std::shared_ptr<const node::DirectReader> reader;
+    const std::atomic<bool>* awaits_restore = nullptr;  // null: never
   };
 
   // Nobody comes in before Open.
@@ -65,6 +66,8 @@ class NodeGate {
   std::atomic<int> inside_{0};
 };
 
-std::shared_ptr<ClientBackend> MakeLocalBackend(std::shared_ptr<NodeGate> gate);
+// While the store awaits a restore, only a `restorer` can read and write.
+std::shared_ptr<ClientBackend> MakeLocalBackend(std::shared_ptr<NodeGate> gate,
+                                                bool restorer = false);
 
 }  // namespace decree

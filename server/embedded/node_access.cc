@@ -19,6 +19,7 @@ NodeGate::Access AccessTo(net::Server& server) {
     server.core().Call(node, std::move(request), std::move(reply));
   };
   access.reader = std::make_shared<node::DirectReader>(server.core().reader());
+  access.awaits_restore = &server.core().awaits_restore();
   return access;
 }
 

@@ -4,54 +4,21 @@
 #include <boost/json.hpp>
 #include <thread>
 
+#include "client/bulk/admin_json.h"
+
 namespace decree {
 namespace {
 
 namespace json = boost::json;
 
-// Null if it is absent.
-const json::value* FieldOf(const json::value& object, std::string_view name) {
-  return object.is_object() ? object.get_object().if_contains(name) : nullptr;
-}
-
-std::string TextField(const json::value& object, std::string_view name) {
-  const json::value* field = FieldOf(object, name);
-  return field != nullptr && field->is_string() ? std::string(field->get_string()) : std::string();
-}
-
-template <class Number = std::uint32_t>
-Number NumberField(const json::value& object, std::string_view name) {
-  boost::system::error_code ignored;
-  const json::value* field = FieldOf(object, name);
-  return field != nullptr ? field->to_number<Number>(ignored) : 0;
-}
-
-json::array ArrayField(const json::value& object, std::string_view name) {
-  const json::value* field = FieldOf(object, name);
-  return field != nullptr && field->is_array() ? field->get_array() : json::array();
-}
-
-// problem+json: `code` is from the common vocabulary, `detail` (or `title`) is for people.
-Error ProblemToError(const AdminReply& reply) {
-  boost::system::error_code ignored;
-  const json::value body = json::parse(reply.body, ignored);
-  const std::string name = TextField(body, "code");
-  std::string detail = TextField(body, "detail");
-  if (detail.empty()) detail = TextField(body, "title");
-  for (int i = 0; i <= static_cast<int>(kMaxErrc); ++i) {
-    if (ErrcName(static_cast<Errc>(i)) == name) return {static_cast<Errc>(i), detail};
-  }
-  return Error(Errc::kIo, "status " + std::to_string(reply.status) + ": " + detail);
-}
+using bulk::ArrayField;
+using bulk::FieldOf;
+using bulk::NumberField;
+using bulk::TextField;
 
 Result<json::value> GetAdminJson(const Client& client, const std::string& resource,
                                  std::chrono::milliseconds timeout = kNodeAdminTimeout) {
-  const Result<AdminReply> reply = Administer(client, "GET", "/v1/admin/" + resource, {}, timeout);
-  if (!reply) return reply.error();
-  boost::system::error_code malformed;
-  json::value body = json::parse(reply->body, malformed);
-  if (malformed) return Error(Errc::kCorruption, "the response is not JSON: " + resource);
-  return body;
+  return bulk::CallAdmin(client, "GET", resource, nullptr, timeout);
 }
 
 ShardInfo ToShardInfo(const json::value& shard) {
@@ -102,7 +69,7 @@ Result<AdminReply> Administer(const Client& client, std::string_view method,
                               const std::string& target, const std::string& body,
                               std::chrono::milliseconds timeout) {
   auto reply = client.Admin(method, target, body, timeout);
-  if (reply && reply->status >= 400) return ProblemToError(*reply);
+  if (reply && reply->status >= 400) return bulk::ProblemToError(*reply);
   return reply;
 }
 

@@ -13,7 +13,7 @@
 #include "client/backup/location/location_backup.h"
 #include "client/backup/restore/location_source.h"
 #include "client/backup/restore/prefix_restore.h"
-#include "client/backup/restore/restore.h"
+#include "client/backup/restore/restore_attempt.h"
 #include "kv/base/process_exit.h"
 #include "server/embedded/node_access.h"
 
@@ -26,8 +26,8 @@ constexpr std::chrono::milliseconds kFailureCheckInterval{200};
 // on a thread of its own, which is then left behind. It must own all that it uses.
 template <class T>
 Result<T> RunUnlessNodeFails(const std::shared_ptr<NodeGate>& gate,
-                             std::function<Result<T>(Client&)> job) {
-  Client db(MakeLocalBackend(gate), kBulkTimeout);
+                             std::function<Result<T>(Client&)> job, bool restorer = false) {
+  Client db(MakeLocalBackend(gate, restorer), kBulkTimeout);
   // As every blocking call, this fails after Stop, after a fork and inside a completion handler.
   if (const auto shards = db.ShardCount(); !shards) return shards.error();
   std::packaged_task<Result<T>()> task([db = std::move(db), job = std::move(job)]() mutable {
@@ -73,14 +73,11 @@ Status CheckRestoreOptions(const RestoreOptions& options, bool from_location) {
 }
 
 Result<RestoreSummary> RestoreBackup(bulk::RestoreSource& source, const RestoreOptions& options,
-                                     Client& db) {
-  const bulk::RestoreRequest whole{options.resume, kBulkTimeout};
-  const Status target = options.prefix ? Status() : bulk::CheckRestoreTarget(whole, db);
-  if (!target) return target.error();
+                                     const bulk::RestoreFact& seen, Client& db) {
   const Result<bulk::RestoreReport> done =
       options.prefix
           ? bulk::RestorePrefix({*options.prefix, options.overwrite, kBulkTimeout}, source, db)
-          : bulk::Restore(whole, source, db);
+          : bulk::AttemptRestore({options.resume, kBulkTimeout}, {seen}, source, db);
   if (!done) return done.error();
   const std::chrono::milliseconds time(source.description().time_ms);
   return RestoreSummary{std::chrono::system_clock::time_point(time), done->records, done->skipped,
@@ -98,7 +95,7 @@ SourceResult OpenDirectory(const std::string& directory, const RestoreOptions& o
 }
 
 SourceResult OpenLocation(const objects::Location& location, const RestoreOptions& options,
-                          const std::string& data_directory) {
+                          const bulk::RestoreFact& seen, bulk::ScratchOptions scratch) {
   std::optional<std::uint64_t> at_ms;
   if (options.at) {
     const auto at = std::chrono::floor<std::chrono::milliseconds>(options.at->time_since_epoch());
@@ -106,10 +103,12 @@ SourceResult OpenLocation(const objects::Location& location, const RestoreOption
   }
   const auto repository = bulk::Repository::Open(location, objects::Access::kRead);
   if (!repository) return repository.error();
-  const Result<bulk::BackupIndex> index = repository->Choose(at_ms);
+  const bool continues = options.resume && !at_ms && seen.phase == RestorePhase::kRestoring;
+  const Result<bulk::BackupIndex> index =
+      continues ? bulk::ReadIndexOfSource(*repository, seen.backup) : repository->Choose(at_ms);
   if (!index) return index.error();
-  const std::string& scratch = options.scratch.empty() ? data_directory : options.scratch;
-  return bulk::MakeLocationSource(*repository, *index, {scratch, data_directory});
+  if (!options.scratch.empty()) scratch.parent = options.scratch;
+  return bulk::MakeLocationSource(*repository, *index, std::move(scratch));
 }
 
 }  // namespace
@@ -123,32 +122,54 @@ Status BackUpNode(const std::shared_ptr<NodeGate>& gate, const std::string& targ
   }
   return RunUnlessNodeFails<void>(gate, [=, location = *location](Client& db) -> Status {
     LocalNodeCaller calls(*gate);
+    const Result<bulk::ClusterStore> store = bulk::ReadClusterStore(db, kBulkTimeout);
+    if (!store) return store.error();
     if (!location) {
-      const bulk::BackupRequest request{.options = {.directory = target, .full = options.full},
-                                        .timeout = kBulkTimeout};
+      const bulk::BackupRequest request{
+          .options = {.directory = target, .full = options.full, .store = store->metadata},
+          .timeout = kBulkTimeout};
       const auto done = bulk::BackUp(request, calls, db);
       return done ? Status() : done.error();
     }
     const auto repository = bulk::Repository::Open(*location, objects::Access::kCreate);
     if (!repository) return repository.error();
-    const auto done = bulk::BackUpToLocation(
-        *repository, {options.full, options.take_over, kBulkTimeout}, calls, db);
+    const auto done = bulk::BackUpToLocation(*repository,
+                                             {.full = options.full,
+                                              .take_over = options.take_over,
+                                              .timeout = kBulkTimeout,
+                                              .store = store->metadata},
+                                             calls, db);
     return done ? Status() : done.error();
   });
 }
 
 Result<RestoreSummary> RestoreNode(const std::shared_ptr<NodeGate>& gate, const std::string& source,
-                                   const RestoreOptions& options,
-                                   const std::string& data_directory) {
+                                   const RestoreOptions& options, NodeId node,
+                                   const std::vector<std::string>& data_directories) {
   const auto location = LocationOf(source, true);
   if (!location) return location.error();
   const Status valid = CheckRestoreOptions(options, location->has_value());
   if (!valid) return valid.error();
-  return RunUnlessNodeFails<RestoreSummary>(gate, [=, location = *location](Client& db) {
-    const SourceResult opened = location ? OpenLocation(*location, options, data_directory)
-                                         : OpenDirectory(source, options);
-    return opened ? RestoreBackup(**opened, options, db) : opened.error();
-  });
+  const auto restore = [=, location = *location](Client& db) -> Result<RestoreSummary> {
+    const Result<bulk::ClusterStore> store =
+        options.prefix ? bulk::ClusterStore() : bulk::ReadClusterStore(db, kBulkTimeout);
+    if (!store) return store.error();
+    LocalNodeCaller calls(*gate);
+    const SourceResult opened =
+        location ? OpenLocation(*location, options, store->restore,
+                                bulk::ScratchOfNode(calls, node, data_directories))
+                 : OpenDirectory(source, options);
+    return opened ? RestoreBackup(**opened, options, store->restore, db) : opened.error();
+  };
+  return RunUnlessNodeFails<RestoreSummary>(gate, restore, /*restorer=*/!options.prefix);
+}
+
+Status AbandonRestoreOfNode(const std::shared_ptr<NodeGate>& gate) {
+  const auto abandon = [](Client& db) -> Status {
+    const Result<bulk::ClusterStore> store = bulk::ReadClusterStore(db, kBulkTimeout);
+    return store ? bulk::AbandonRestore(store->restore, db, kBulkTimeout) : store.error();
+  };
+  return RunUnlessNodeFails<void>(gate, abandon, /*restorer=*/true);
 }
 
 }  // namespace decree

@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "decree/node.h"
 #include "server/embedded/local_backend.h"
@@ -13,7 +14,8 @@ namespace decree {
 Status BackUpNode(const std::shared_ptr<NodeGate>& gate, const std::string& target,
                   NodeBackupOptions options);
 Result<RestoreSummary> RestoreNode(const std::shared_ptr<NodeGate>& gate, const std::string& source,
-                                   const RestoreOptions& options,
-                                   const std::string& data_directory);
+                                   const RestoreOptions& options, NodeId node,
+                                   const std::vector<std::string>& data_directories);
+Status AbandonRestoreOfNode(const std::shared_ptr<NodeGate>& gate);
 
 }  // namespace decree

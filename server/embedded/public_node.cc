@@ -4,7 +4,7 @@
 
 #include "decree/node.h"
 #include "kv/base/process_exit.h"
-#include "server/embedded/backup_scheduler.h"
+#include "server/embedded/backup_host.h"
 #include "server/embedded/local_backend.h"
 #include "server/embedded/node_access.h"
 #include "server/embedded/node_admin.h"
@@ -56,8 +56,8 @@ struct Node::Impl {
   std::unique_ptr<net::Server> server;
   std::shared_ptr<NodeGate> gate;
   const std::uint32_t id;
-  std::string first_dir;
-  std::unique_ptr<BackupScheduler> backups;  // may be null
+  std::vector<std::string> dirs;
+  std::unique_ptr<bulk::BackupScheduler> backups;  // may be null
   bool stopped = false;
 
   Impl(std::unique_ptr<OpenStore> counted, std::unique_ptr<net::Server> opened,
@@ -69,13 +69,13 @@ struct Node::Impl {
     gate->Open(AccessTo(*server));
   }
 
-  // The program's own clients are not refused during a restore, so it must end before Open does.
   Status StartBackups(const NodeOptions& options) {
-    first_dir = options.dirs.front();
-    auto started = BackupScheduler::Start(*server, options);
+    dirs = options.dirs;
+    auto started = StartBackupScheduler(*server, options);
     if (!started) return started.error();
     backups = *std::move(started);
-    return backups ? backups->AwaitRestore(*gate, options.join_timeout) : Status();
+    if (!backups) return {};
+    return backups->AwaitRestore([this] { return gate->failed(); }, options.join_timeout);
   }
 };
 
@@ -170,8 +170,10 @@ Status Node::Restore(const std::string& directory, RestoreOptions options) {
 
 Result<RestoreSummary> Node::RestoreAndReport(const std::string& directory,
                                               RestoreOptions options) {
-  return RestoreNode(impl_->gate, directory, options, impl_->first_dir);
+  return RestoreNode(impl_->gate, directory, options, NodeId{impl_->id}, impl_->dirs);
 }
+
+Status Node::AbandonRestore() { return AbandonRestoreOfNode(impl_->gate); }
 
 std::uint32_t Node::id() const { return impl_->id; }
 std::uint16_t Node::rpc_port() const { return impl_->server->ports().rpc; }
@@ -221,18 +223,27 @@ Status Node::ReadKeysAgain() {
   return impl_->server->ReadKeysAgain();
 }
 
+void Node::Stop(std::chrono::milliseconds grace) {
+  [[maybe_unused]] const Status logged = StopAndReport(grace);
+}
+
 // The gate shuts when nothing runs any more: until then clients' calls are answered by the node
 // itself, which knows whether they were sent. What is still pending is answered while it closes.
-void Node::Stop(std::chrono::milliseconds grace) {
-  if (std::exchange(impl_->stopped, true)) return;
+Status Node::StopAndReport(std::chrono::milliseconds grace) {
+  if (std::exchange(impl_->stopped, true)) return {};
   impl_->gate->RefuseCalls();
-  if (!impl_->store->CanClose()) return impl_->store->LeaveRunning();
+  if (!impl_->store->CanClose()) {
+    impl_->store->LeaveRunning();
+    return {};
+  }
   ResumeForExitHandler();
+  Status saved = impl_->backups && !impl_->gate->failed() ? impl_->backups->Finish() : Status();
   impl_->backups.reset();
   impl_->server->Stop(grace);
   impl_->gate->Shut();
   impl_->server->Close();
   impl_->store->OnClosed();
+  return saved;
 }
 
 }  // namespace decree

@@ -21,6 +21,7 @@ Result<node::BackupConfig> ToBackupConfig(const NodeOptions& options) {
   for (const Status& status :
        {CheckBackupDuration("backup-every", options.backup_every, 1ms, "1ms"),
         CheckBackupDuration("backup-keep-all", options.backup_keep_all, std::chrono::days(1), "1d"),
+        CheckBackupDuration("backup-stop-timeout", options.backup_stop_timeout, 0ms, "0s"),
         CheckBackupDuration("backup-keep", options.backup_keep, 0ms, "0s")}) {
     if (!status) return status.error();
   }

@@ -276,7 +276,9 @@ constexpr Setting kNodeSettings[] = {
     {"backup-keep", kField<&NodeOptions::backup_keep, Duration>, "DURATION", "Backups",
      "Keep one backup per day for this long."},
     {"restore-if-new", kField<&NodeOptions::restore_if_new, Switch>, "", "Backups",
-     "If --backup-to holds only backups of other clusters, restore the newest before serving."},
+     "In a new cluster, restore the newest backup of --backup-to before serving."},
+    {"backup-stop-timeout", kField<&NodeOptions::backup_stop_timeout, Duration>, "DURATION",
+     "Backups", "Time limit of the last backup, when a stop ends the service. 0s: make none."},
     {"slow-request-ms", kField<&NodeOptions::slow_request, Milliseconds>, "MS", "Logging",
      "Log requests slower than this, with the time of each step. 0 disables the log."},
 };

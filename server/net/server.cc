@@ -357,6 +357,7 @@ Status Server::Impl::MakeCore() {
   config.advertise_http = advertise_http;
   config.advertise_admin_http = advertise_admin_http;
   config.lost_disk = lost_disk;
+  config.backup.restore_if_new |= options.init;
   config.memory = memory;
   config.kept_log_bytes = memory.retained_log_bytes;
   config.tell_of_itself = [this](const std::function<void(std::string)>& done) {
@@ -416,7 +417,7 @@ void Server::Impl::TellOfItself(const std::function<void(std::string)>& done) {
       const char* const level = line.level == LogLevel::kError ? "error" : "warn";
       log.push_back(json::object{{"time", line.time_ms}, {"level", level}, {"line", line.text}});
     }
-    const bool ready = core->ready() && !core->AwaitsRestore();
+    const bool ready = core->ready() && core->WhyRefusesClients().empty();
     const json::object told{{"id", core->id().value}, {"version", DECREE_VERSION},
                             {"ready", ready}, {"settings", options.settings},
                             {"log", std::move(log)},  {"metrics", page}};

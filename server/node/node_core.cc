@@ -23,7 +23,6 @@ NodeCore::NodeCore(NodeConfig config, std::vector<Executor*> workers, Transport&
   impl_->head_budget = std::make_shared<store::HeadBudget>(impl_->config.memory.head_cache_bytes);
   impl_->read_snapshots.SetMemoryLimit(impl_->config.memory.pinned_bytes);
   impl_->transport = &transport;
-  impl_->awaits_restore = impl_->config.backup.restore_if_new;
   for (store::Disk* disk : disks) {
     impl_->move_gates[disk];
     impl_->disk_health[disk];
@@ -161,15 +160,19 @@ void NodeCore::SetBackupState(BackupState state) {
       [impl = impl_.get(), state = std::move(state)] { impl->control->backups().SetState(state); });
 }
 
-bool NodeCore::AwaitsRestore() const { return impl_->awaits_restore; }
-
-bool NodeCore::NeverAdmittedClients() const { return impl_->never_admitted_clients; }
-
-void NodeCore::EndRestoreWait(std::function<void(Status)> done) {
-  impl_->control_executor().Post([impl = impl_.get(), done = std::move(done)] {
-    impl->control->backups().EndRestoreWait(done);
+void NodeCore::RefuseClients(Duration grace, std::function<void()> done) {
+  impl_->control_executor().Post([impl = impl_.get(), grace, done = std::move(done)] {
+    impl->control->RefuseClients(grace, done);
   });
 }
+
+std::string_view NodeCore::WhyRefusesClients() const {
+  if (impl_->leaving) return "this node is stopping";
+  if (!impl_->awaits_restore) return {};
+  return impl_->map_version == 0 ? "this node is starting" : kAwaitsRestore;
+}
+
+const std::atomic<bool>& NodeCore::awaits_restore() const { return impl_->awaits_restore; }
 
 NodeId NodeCore::id() const { return impl_->node(); }
 ClusterId NodeCore::cluster() const { return impl_->cluster(); }

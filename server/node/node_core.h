@@ -76,19 +76,17 @@ class NodeCore final : public NodeDoor {
   // ---- for the scheduler of backups; any thread, and none of them blocks ----
   bool LeadsPlacement() const;  // and is ready()
   void SetBackupState(BackupState state);
-  // restore_if_new is set, and meta/ does not remember that the wait has ended. The node's own
-  // routers, Call and its peers are served meanwhile. True until Start has read meta/.
-  bool AwaitsRestore() const override;
-  // While it waits: it has done so since it was created.
-  bool NeverAdmittedClients() const;
-  // Saves the end of the wait, and then admits clients. After an error the node still waits.
-  // `done` runs on worker 0, so never once the workers have stopped.
-  void EndRestoreWait(std::function<void(Status)> done);
+  // Before a last backup. `done` runs on worker 0, once the requests under way have ended or the
+  // grace is over.
+  void RefuseClients(Duration grace, std::function<void()> done);
+  // The node's own routers, Call and its peers are served meanwhile.
+  std::string_view WhyRefusesClients() const override;
+  const std::atomic<bool>& awaits_restore() const;
 
   NodeId id() const override;  // 0 before it is known
   ClusterId cluster() const override;
   FormatLevel format_level() const;
-  bool ready() const override;  // serving and not stopping, even if AwaitsRestore. Any thread.
+  bool ready() const override;  // serving and not stopping, even if it refuses clients. Any thread.
   // Any thread; the answer runs on worker 0.
   void CheckStrictReadiness(ReadinessScope scope,
                             const std::function<void(const Status&)>& done) override;

@@ -66,8 +66,11 @@ function alarmWarning({alarms}) {
   return `Alarm${about}: ${displayText(alarms[0], 'reason')}${more}.`;
 }
 
-function restoreWarning({nodes_awaiting_restore: nodes = []}) {
+function restoreWarning({nodes_awaiting_restore: nodes = [], restore}) {
   if (nodes.length === 0) return null;
+  if (restore?.state === 'restoring' && !restore.automatic) {
+    return 'A restore is unfinished, so no node serves data.';
+  }
   return `Waiting for --restore-if-new, and serving no data: node ${nodes.join(', node ')}.`;
 }
 

@@ -69,12 +69,12 @@ TEST_F(RestoreSourceTest, ItsIdOpensTheSameBackupAfterNewerOnes) {
   EXPECT_NE(Newest()->description().id, first.id);
   EXPECT_LE(first.id.size(), 200U);
 
-  const auto reopened = ReopenLocationSource(OpenRepository(), first.id, scratch_).value();
+  const auto reopened = MakeLocationSource(
+      OpenRepository(), ReadIndexOfSource(OpenRepository(), first.id).value(), scratch_);
   EXPECT_EQ(reopened->description().time_ms, first.time_ms);
   const auto target = OpenNode("target");
   EXPECT_EQ(RestoreInto(*target, {.timeout = kTimeout}, *reopened).value().records, 1U);
-  EXPECT_EQ(ReopenLocationSource(OpenRepository(), "index/none", scratch_).error(),
-            Errc::kNotFound);
+  EXPECT_EQ(ReadIndexOfSource(OpenRepository(), "index/none").error(), Errc::kNotFound);
 }
 
 TEST_F(RestoreSourceTest, ADirectoryKeepsItsIdWhenItIsMoved) {

@@ -48,6 +48,7 @@ def test_scheduled_backups(cluster):
         try:
             shell.follow(page, "## Set up backups")
             before = shell.run("build/decree scan")
+            shell.follow(page, "## Run a restore drill")
             shell.run("build/decree rebalance set move_rate_bytes_per_s 1234567")
             shell.run("build/decree token add shop")
             newest = shell.run('build/decree backups list "$URL"').splitlines()[-1].split()[0]
@@ -55,12 +56,13 @@ def test_scheduled_backups(cluster):
             shell.translate = lambda line: re.sub(r"--at \S+", f"--at {newest}", translate(line))
             shell.follow(page, "## Undo a delete")
             expect(shell.run("build/decree scan") == before, "the deleted keys are back")
-            shell.run('build/decree backup "$URL"')
-            shell.end()
+            for node in shell.background:  # after a crash, a successor waits for a minute
+                node.terminate()
+                node.wait()
             shell.follow(page, "## Rebuild after losing every node")
             expect(shell.run("build/decree scan") == before, "the new cluster has the keys")
             state = shell.run("build/decree -o json rebalance status; build/decree token list")
-            expect("1234567" not in state and "shop" not in state, f"these are no keys: {state}")
+            expect("1234567" in state and "shop" in state, f"settings and tokens: {state}")
             shell.follow(page, "### Encryption")
             shell.follow(page, "## Retention")
         finally:

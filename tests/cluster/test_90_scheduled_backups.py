@@ -4,85 +4,17 @@ import http.client
 import itertools
 import json
 import re
-import shutil
 import time
 
 from backups import filled_cluster, records_in
-from harness import Failure, expect, wait_until
+from harness import expect, wait_until
 from load import Threads, kv
 from object_stores import SECRET_KEY, FaultyS3
+from scheduled_backups import (PATIENCE_S, WAITS, alarm, all_records, await_backup, await_ready,
+                               delete_nodes, leader_of, metric, put, run_at_location, schedule,
+                               start_together, status, until)
 
-PATIENCE_S = 90
-WAITS = "--restore-if-new"
 LAST_SUCCESS = "decree_backup_last_success_timestamp_seconds"
-
-
-def schedule(cluster, url, environment=None, every="300ms", restore=False):
-    """For the nodes that are created from now on."""
-    def outfit(node):
-        node.flags += ["--backup-to", url, "--backup-every", every, *([WAITS] if restore else [])]
-        node.environment.update(environment or {})
-    cluster.outfit = outfit
-
-
-def until(what, condition):
-    return wait_until(what, condition, PATIENCE_S, 0.05, (Failure, OSError))
-
-
-def status(node):
-    return node.get_json("/v1/admin/cluster")
-
-
-def alarm(node, kind="backup_stale"):
-    return next((one["reason"] for one in status(node)["alarms"] if one.get("kind") == kind), None)
-
-
-def metric(node, name):
-    return float(re.search(rf"(?m)^{name} (\S+)$", node.call("GET", "/metrics").body.decode())[1])
-
-
-def leader_of(cluster):
-    number = status(cluster.live()[0])["leader"]
-    return next(node for node in cluster.live() if node.id == number)
-
-
-def await_backup(node):
-    """Until a backup has all that was acknowledged. The first may have begun before that."""
-    time_ms = time.time() * 1000
-    for _ in range(2):
-        time_ms = until("a newer backup", lambda after=time_ms: (
-            (found := status(node)["backup"]["time"] or 0) > after and found))
-    return time_ms
-
-
-def await_ready(nodes):
-    for node in nodes:
-        until(f"node {node.number} is ready", lambda n=node: n.call("GET", "/readyz").status == 200)
-
-
-def put(node, key, value=b"v"):
-    answer = node.call("PUT", kv(key) + "?timeout=20s", value, timeout=30)
-    expect(answer.status in (200, 201), f"PUT {key}: {answer}")
-
-
-def delete_nodes(nodes):
-    for node in nodes:
-        node.kill()
-    for node in nodes:
-        shutil.rmtree(node.folder)
-
-
-def start_together(nodes):
-    for node in nodes:
-        node.spawn()
-    for node in nodes:
-        node.await_ports(PATIENCE_S)
-
-
-def all_records(cluster):
-    done = cluster.cli("--timeout", "60s", "export", "--format", "jsonl", "-")
-    expect(done.returncode == 0, f"export: {done.stderr!r}")
-    return {record["key"]: record["value"] for record in map(json.loads, done.stdout.splitlines())}
 
 
 def expect_closed(cluster, node):
@@ -206,10 +138,10 @@ def test_an_index_that_cannot_be_read_is_no_backup(cluster):
         await_backup(node)
 
 
-def test_a_hanging_store_delays_neither_clients_nor_a_stop(cluster):
+def test_a_hanging_store_delays_no_client_and_a_stop_only_by_its_limit(cluster):
     with FaultyS3() as s3:
         schedule(cluster, s3.url(), s3.environment)
-        node = cluster.first(1)
+        node = cluster.first(1, "--backup-stop-timeout", "1s")
         for method in ("PUT", "LIST"):
             await_backup(node)
             hanging = s3.hanging
@@ -218,7 +150,7 @@ def test_a_hanging_store_delays_neither_clients_nor_a_stop(cluster):
             for i in range(20):
                 put(node, f"{method}/{i}")
             until("the alarm", lambda: alarm(node))
-            expect(node.terminate() == 0, "the stop failed")  # while the store still hangs
+            expect(node.terminate() == 1 and "backup-stop-timeout" in node.log(), node.log())
             s3.fault = None
             node.start()
 
@@ -258,40 +190,32 @@ def test_an_empty_cluster_does_not_bury_the_backups_of_another(cluster):
     await_backup(new)
 
 
-def test_a_store_that_has_served_is_restored_only_while_it_is_empty(cluster):
+def test_only_a_store_that_has_never_served_is_restored(cluster):
     url = f"file://{cluster.path('backups')}"
     old = cluster.first(1)
-    put(old, "good")
-    earlier = cluster.path("earlier")
-    expect(cluster.cli("backup", earlier).returncode == 0, "the first backup failed")
-    put(old, "bad")
-    expect(cluster.cli("backup", url).returncode == 0, "the second backup failed")
+    put(old, "k")
+    expect(cluster.cli("backup", url).returncode == 0, "the backup failed")
     old.kill()
-    flags = ["--backup-to", url, "--restore-if-new"]
+    flags = ["--backup-to", url, "--backup-every", "300ms", "--restore-if-new"]
 
-    node = cluster.first(1)
-    expect(cluster.cli("restore", earlier).returncode == 0, "the restore failed")
-    node.terminate()
-    node.flags += flags
-    for _ in range(2):
-        node.start()
-        until("it refuses", lambda: b"not new" in node.call("GET", "/readyz").body)
-        node.terminate()
-    del node.flags[-len(flags):]
-    node.start()
-    expect(all_records(cluster) == {"good": "v"}, f"keys came back: {all_records(cluster)}")
-    node.kill()
+    served = cluster.first(1)
+    served.terminate()
+    served.flags += flags
+    served.start()
+    until("the alarm", lambda: "--take-over" in (alarm(served) or ""))
+    expect(all_records(cluster) == {}, f"keys came back: {all_records(cluster)}")
+    served.kill()
 
-    empty = cluster.first(1)
-    empty.terminate()
-    empty.flags += flags
-    empty.start()
-    await_ready([empty])
-    expect(all_records(cluster) == {"good": "v", "bad": "v"}, f"{all_records(cluster)}")
+    created = cluster.new_node("--shards", "1")
+    expect(created.init().returncode == 0, "--init failed")
+    created.flags += flags
+    await_ready([created.start()])
+    expect(all_records(cluster) == {"k": "v"}, f"{all_records(cluster)}")
 
 
 def test_an_unreachable_store_never_counts_as_empty(cluster):
     with FaultyS3() as s3:
+        run_at_location(cluster, s3.environment, "backups", "init", s3.url())
         schedule(cluster, s3.url(), s3.environment, restore=True)
         s3.fault = "deny"
         node = cluster.first(1)
@@ -317,6 +241,7 @@ def test_an_unreachable_store_never_counts_as_empty(cluster):
 
 def test_all_nodes_are_deleted_under_load(cluster):
     with FaultyS3() as s3:
+        run_at_location(cluster, s3.environment, "backups", "init", s3.url())
         schedule(cluster, s3.url(), s3.environment, restore=True)
         nodes = cluster.gatherers(3, 4)
         start_together(nodes)
@@ -352,6 +277,7 @@ def test_the_restoring_leader_is_killed(cluster):
         leader.start()
 
     with FaultyS3() as s3:
+        run_at_location(cluster, s3.environment, "backups", "init", s3.url())
         schedule(cluster, s3.url(), s3.environment, restore=True)
         old = cluster.first(2)
         await_ready([old])
@@ -366,7 +292,8 @@ def test_the_restoring_leader_is_killed(cluster):
         start_together(nodes)
         until("the fetch has begun", lambda: s3.hanging)
         kill_leader()
-        s3.affects = lambda method, _: method == "PUT"  # so the restore cannot end
+        # So the restore cannot end.
+        s3.affects = lambda method, name: method == "PUT" and "/index/" in name
         until("the first keys are written", stored_keys)
         kill_leader()
         expect(all(node.call("GET", "/readyz").status == 503 for node in nodes), "ready too early")

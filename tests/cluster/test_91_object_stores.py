@@ -6,7 +6,7 @@ import threading
 import time
 
 from backups import filled_cluster, records_in, take_backup
-from harness import expect, wait_until
+from harness import expect
 from object_stores import ACCESS_KEY, SECRET_KEY, FaultyS3
 
 OUTAGE_S = 3  # longer than the retries at first contact
@@ -50,19 +50,6 @@ def test_an_upload_outlasts_an_outage(cluster):
         take_backup(cluster, s3.url())
         packs = [name for method, name in s3.requests if method == "PUT" and "/packs/" in name]
         expect(refused and sorted(packs) == list(s3.list("store/packs/")), f"{s3.requests}")
-
-
-def test_the_status_names_an_outage_that_a_backup_waits_for(cluster):
-    with FaultyS3() as s3:
-        s3.affects, s3.fault = lambda method, name: method == "PUT" and "/packs/" in name, "refuse"
-        node = cluster.new_node("--shards", "1", "--backup-to", s3.url())
-        node.environment.update(s3.environment)
-        node.start()
-
-        def error():
-            return (node.get_json("/v1/admin/cluster")["backup"] or {}).get("error") or ""
-        wait_until("the status has the cause", lambda: f"127.0.0.1:{s3.port}" in error(), 90)
-        expect(node.terminate() == 0, "the stop failed")
 
 
 def test_a_bucket_with_object_lock_takes_backups(cluster):

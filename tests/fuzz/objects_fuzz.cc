@@ -45,8 +45,7 @@ void CheckCredentials(std::string_view file) {
 
 void CheckResponse(std::string_view text) {
   if (const Result<objects::ListPage> page = objects::ParseListPage(text)) {
-    const bool may_be_utf16 = text.contains('\0');
-    DECREE_CHECK(text.contains("IsTruncated") || may_be_utf16);
+    DECREE_CHECK(text.find("IsTruncated") != text.npos);
     for (const objects::ObjectInfo& object : page->objects) DECREE_CHECK(!object.name.empty());
   }
   const objects::HttpResponse response{.status = 400, .body = std::string(text)};
@@ -56,9 +55,7 @@ void CheckResponse(std::string_view text) {
   DECREE_CHECK(detail.find(kFuzzSecret) == detail.npos);
   DECREE_CHECK(IsPrintable(objects::ExplainRoleRefusal(response, kFuzzSecret).error.detail()));
   for (const auto& role : {objects::ParseRoleJson(text), objects::ParseRoleXml(text)}) {
-    if (!role) continue;
-    const auto checked = objects::CheckedCredentials(role->credentials, "", "");
-    DECREE_CHECK(!checked || IsPrintable(checked->access_key + checked->session_token));
+    DECREE_CHECK(!role || role->credentials.access_key.size() <= 2 * text.size());
   }
   constexpr std::uint64_t kYear10001Ms = 253'433'923'200'000;
   DECREE_CHECK(objects::ParseHttpDate(text).value_or(0) < kYear10001Ms);

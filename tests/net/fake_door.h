@@ -68,7 +68,9 @@ class FakeDoor : public NodeDoor {
   NodeId id() const override { return node; }
   ClusterId cluster() const override { return ClusterId{cluster_id}; }
   bool ready() const override { return is_ready; }
-  bool AwaitsRestore() const override { return awaits_restore; }
+  std::string_view WhyRefusesClients() const override {
+    return awaits_restore ? node::kAwaitsRestore : "";
+  }
   std::uint64_t Operate(std::size_t worker, Operation&& operation,
                         OperationCallback done) override {
     const std::uint64_t number = ++operations;

@@ -24,11 +24,9 @@ struct CopyRequest {
 
 struct CopyReport {
   std::uint64_t bytes_read = 0;         // from nodes
-  bool whole_transactions = true;       // false: the backup may hold a part of a transaction
   std::chrono::milliseconds paused{0};  // writes, in total
   std::map<std::uint32_t, std::string> refusals;  // why responding nodes gave no copy, by shard
   bool one_instant = false;                       // all shards are of the same
-  bool instant_missed = false;                    // never set
   DamagedShards damaged;                          // the backup holds none of these files
   ShardGaps gaps;
   std::uint64_t frozen_ms = 0;  // by this machine's clock; the backup holds no later write

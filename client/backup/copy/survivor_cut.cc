@@ -128,7 +128,6 @@ CopyResult<CopyReport> SurvivorCut::Finish() {
     return CopyFailed(CopyFailure::Cause::kFinal,
                       {Errc::kUnavailable, "no replica of any shard can be copied" + why});
   }
-  report_.whole_transactions = false;
   report_.frozen_ms = WallMsNow();
   return report_;
 }

@@ -11,6 +11,7 @@
 #include "client/backup/directory/backup_manifest.h"
 #include "decree/backup.h"
 #include "kv/api/shard_ranges.h"
+#include "kv/fs/backup_target_files.h"
 #include "kv/fs/posix_file.h"
 #include "kv/fs/staged_file.h"
 
@@ -127,7 +128,7 @@ struct BackupWriter::Impl {
   Status DropOthers(const std::string& place, const std::vector<BackupFile>& wanted);
 
   BackupOptions options;
-  const std::shared_ptr<store::Files> files = store::SystemFiles();
+  const std::shared_ptr<store::Files> files = store::BackupTargetFiles();
   const std::uint64_t begun_ms = options.begun_ms != 0 ? options.begun_ms : NowMs();
   std::unique_ptr<store::FileLock> lock;
   std::optional<Backup> base;

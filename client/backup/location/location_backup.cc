@@ -4,7 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "client/backup/copy/backup_run.h"
 #include "client/backup/location/reread.h"
 #include "client/backup/location/upload.h"
 #include "client/bulk/cluster_time.h"

@@ -45,6 +45,15 @@ Result<std::unique_ptr<Upload>> Upload::Begin(const Repository& repository,
   const Result<OwnedLocation> owned =
       Acquire(repository, {options.cluster, options.store.generation}, options.take_over);
   if (!owned) return owned.error();
+  // A cluster also owns a location that it has claimed for a restore, and has then abandoned that.
+  if (const auto& backups = owned->listing.backups; !backups.empty() && !options.take_over) {
+    const BackupId& newest = backups.front().id;
+    if (newest.cluster != options.cluster && newest.store != options.store.id) {
+      return Error(Errc::kWrongCluster,
+                   "this cluster has not restored the backups at " + repository.name() +
+                       "; restore one into it, or make one backup with --take-over");
+    }
+  }
   auto upload = std::make_unique<Upload>(repository, options, *started_ms, *owned);
   if (const Status found = upload->FindReusable(owned->listing); !found) return found.error();
   return upload;

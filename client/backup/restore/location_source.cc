@@ -206,9 +206,21 @@ std::unique_ptr<RestoreSource> MakeLocationSource(Repository repository, BackupI
                                           std::move(scratch));
 }
 
-Result<std::unique_ptr<RestoreSource>> ReopenLocationSource(Repository repository,
-                                                            std::string_view id,
-                                                            ScratchOptions scratch) {
+ScratchOptions ScratchOfNode(client::NodeCaller& calls, NodeId node,
+                             const std::vector<std::string>& data_directories) {
+  ScratchOptions scratch{data_directories.front(), data_directories.front()};
+  if (const auto map = calls.FetchMap(kDefaultTimeout)) {
+    const std::vector<ShardId> shards = (*map)->Ids();
+    const auto held = std::ranges::count_if(shards, [&](ShardId shard) {
+      return std::ranges::contains((*map)->Find(shard)->replicas, node, &ReplicaPlace::node);
+    });
+    scratch.share_of_rows = static_cast<double>(held) / static_cast<double>(shards.size());
+  }
+  scratch.share_of_rows /= static_cast<double>(data_directories.size());
+  return scratch;
+}
+
+Result<BackupIndex> ReadIndexOfSource(const Repository& repository, std::string_view id) {
   const Result<BackupListing> listing = repository.ListBackups();
   if (!listing) return listing.error();
   const auto listed = std::ranges::find(listing->backups, id,
@@ -217,9 +229,7 @@ Result<std::unique_ptr<RestoreSource>> ReopenLocationSource(Repository repositor
     return Error(Errc::kNotFound,
                  repository.name() + " does not hold the backup " + std::string(id));
   }
-  Result<BackupIndex> index = repository.ReadIndex(*listed);
-  if (!index) return index.error();
-  return MakeLocationSource(std::move(repository), *std::move(index), std::move(scratch));
+  return repository.ReadIndex(*listed);
 }
 
 }  // namespace decree::bulk

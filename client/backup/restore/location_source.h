@@ -6,9 +6,11 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "client/backup/location/repository.h"
 #include "client/backup/restore/restore_source.h"
+#include "client/src/node_caller.h"
 
 namespace decree::bulk {
 
@@ -20,12 +22,14 @@ struct ScratchOptions {
   double share_of_rows = 1;  // that this directory gets
 };
 
+// For a node that downloads into the first of its data directories. It reads the shard map.
+ScratchOptions ScratchOfNode(client::NodeCaller& calls, NodeId node,
+                             const std::vector<std::string>& data_directories);
+
 // Does no I/O.
 std::unique_ptr<RestoreSource> MakeLocationSource(Repository repository, BackupIndex index,
                                                   ScratchOptions scratch);
-// The backup with that BackupDescription::id. kNotFound: the location does not hold it.
-Result<std::unique_ptr<RestoreSource>> ReopenLocationSource(Repository repository,
-                                                            std::string_view id,
-                                                            ScratchOptions scratch);
+// Of the backup with that BackupDescription::id. kNotFound: the location does not hold it.
+Result<BackupIndex> ReadIndexOfSource(const Repository& repository, std::string_view id);
 
 }  // namespace decree::bulk

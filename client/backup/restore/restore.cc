@@ -11,25 +11,16 @@
 
 #include "client/backup/restore/restore_target.h"
 #include "client/backup/restore/restored_copies.h"
+#include "client/backup/restore/skip_versions.h"
 #include "client/bulk/backup_threads.h"
-#include "client/bulk/for_each.h"
 #include "client/bulk/importer.h"
-#include "client/src/call.h"
-#include "client/src/remote_backend.h"
-#include "kv/routing/operation.h"
 
 namespace decree::bulk {
 namespace {
 
-constexpr std::size_t kSkipsAtOnce = 256;
 constexpr std::size_t kWritesAtOnce = 16'384;
 constexpr int kTimeoutsPerRecord = 4;  // for all its tries
 constexpr std::uint64_t kRecordsPerProgress = 64;
-
-Error AnotherWriter() {
-  return {Errc::kPreconditionFailed,
-          "cannot restore: another restore is running, or a client has written to the cluster"};
-}
 
 Error DiffersFromBackup(const std::string& what, const RecordTotals& found,
                         const RecordTotals& wanted) {
@@ -47,13 +38,11 @@ class RestoreRun {
       : request_(request),
         source_(source),
         target_{db, roots, request.timeout, request.progress},
-        state_(target_, source),
-        claimed_(request.resume || request.dry_run) {}
+        state_(target_, source) {}
 
   // Changes nothing. Fails if the restore would set back what somebody else has written.
   Status Check();
   Status SkipVersions();
-  Status ClaimFirstKey();
   Status Write();  // a dry run only counts
   Status Compare() const;
   RestoreReport Report() const;
@@ -63,7 +52,6 @@ class RestoreRun {
   T SumOf(T ShardState::* field) const;
   std::uint64_t BytesLeft(std::uint32_t shard) const;
   std::uint64_t BytesLeft() const;
-  Status PutFirst(const Record& first);
   Status WriteShard(std::uint32_t number);
   void OnExpirySet(const Record& record, std::uint64_t expires_at_ms);
   void OnRead(std::uint64_t records, double bytes);
@@ -74,7 +62,6 @@ class RestoreRun {
   const RestoreTarget target_;
   RestoreState state_;
   std::mutex restored_mutex_;        // for state_.restored, which the client's threads update
-  bool claimed_;                     // no other restore of this backup can begin to write
   std::atomic<bool> failed_{false};  // a shard could not be written, so the others stop
   // Progress goes by bytes, because a location does not say how many records it holds.
   std::mutex progress_mutex_;
@@ -122,76 +109,16 @@ Status RestoreRun::Check() {
   // Verifying can take long enough for another restore to finish.
   empty = CheckRestoreTarget(from_the_start, target_.db);
   if (empty || empty.error() != Errc::kPreconditionFailed) return empty;
-  if (!request_.resume) return AnotherWriter();
+  if (!request_.resume) return empty;
   Result<RestoreState> found = FindRestoredCopies(target_, source_);
   if (!found) return found.error();
   state_ = *std::move(found);
   return source_.CheckSpace(BytesLeft());
 }
 
-// No call of the client library does that: nobody else has a use for it.
 Status RestoreRun::SkipVersions() {
-  const auto backend = detail::BackendOf(target_.db);
-  Operation skip;
-  skip.kind = OperationKind::kSkip;
-  skip.condition.version =
-      VersionAt(std::max(target_.time.NowMs(), source_.description().begun_ms));
-  skip.timeout = target_.timeout;
-  // A shard that splits later passes its versions on to both halves.
-  for (std::vector<ShardAtDepth> left = ShardRanges(target_.roots).All(); !left.empty();) {
-    const std::vector<ShardAtDepth> round = std::exchange(left, {});
-    std::mutex mutex;
-    const auto start = [&](std::uint64_t index, const std::function<void(Status)>& done) {
-      const ShardAtDepth shard = round[index];
-      skip.shard = shard.id;
-      skip.depth = shard.depth;
-      backend->Start(backend->NewCall(), skip, [&, shard, done](const OperationResult& result) {
-        if (result.ranges) {
-          const std::lock_guard lock(mutex);
-          std::ranges::copy(result.ranges->Within(shard), std::back_inserter(left));
-        }
-        const bool failed = result.code != Errc::kOk && !result.ranges;
-        done(failed ? Status(Error(result.code, result.detail)) : Status());
-      });
-    };
-    if (Status skipped = ForEach(round.size(), kSkipsAtOnce, start); !skipped) return skipped;
-  }
-  return {};
-}
-
-// Restores that start together all find the cluster empty. Only the one that creates the backup's
-// first key goes on, because a slower one would overwrite what the application writes after the
-// restore. It is a key without a TTL if its shard has one, so that all restores choose the same.
-Status RestoreRun::ClaimFirstKey() {
-  for (std::uint32_t number = 0; number < state_.shards.size(); ++number) {
-    const Result<SourceShard> shard = source_.OpenShard(number);
-    if (!shard) return shard.error();
-    const bool has_lasting = shard->lasting.records > 0;
-    std::optional<Record> first;
-    Status read = shard->for_each_from({}, [&](const BackupRecord& record) {
-      if (has_lasting ? record.expires_at_ms != 0 : target_.HasExpired(record.expires_at_ms)) {
-        return true;
-      }
-      first = ToRecord(record);
-      return false;
-    });
-    if (!read) return read;
-    if (first) return PutFirst(*first);
-  }
-  return {};
-}
-
-// Write puts it again, and so learns its expiry.
-Status RestoreRun::PutFirst(const Record& first) {
-  WriteOptions options;
-  options.timeout = kTimeoutsPerRecord * target_.timeout;
-  if (first.expires_at_ms != 0) {
-    options.ttl = std::max(RemainingTtl(first, target_.time), milliseconds(1));
-  }
-  const auto put = target_.db.PutIfAbsent(first.key, first.value, options);
-  if (!put) return put.error() == Errc::kPreconditionFailed ? AnotherWriter() : put.error();
-  claimed_ = true;
-  return {};
+  const std::uint64_t wall_ms = std::max(target_.time.NowMs(), source_.description().begun_ms);
+  return bulk::SkipVersions(target_.db, wall_ms, target_.timeout);
 }
 
 Status RestoreRun::Write() {
@@ -242,7 +169,6 @@ Status RestoreRun::WriteShard(std::uint32_t number) {
                     kTimeoutsPerRecord * target_.timeout);
   importer.ShareMemoryWith(writers);
   importer.ReportExpiries(std::bind_front(&RestoreRun::OnExpirySet, this));
-  if (request_.if_absent) importer.KeepExistingKeys();
   std::uint64_t visited = 0;
   std::uint64_t read = 0;
   const Status visit = shard->for_each_from(*state.start, [&](const BackupRecord& record) {
@@ -254,8 +180,7 @@ Status RestoreRun::WriteShard(std::uint32_t number) {
     if (++read % kRecordsPerProgress == 0) {
       OnRead(kRecordsPerProgress, kRecordsPerProgress * bytes_per_record);
     }
-    // Without a claim, all had expired, although the clock may have been set back since.
-    if (target_.HasExpired(record.expires_at_ms) || !claimed_) {
+    if (target_.HasExpired(record.expires_at_ms)) {
       ++state.expired;
       // A copy would outlive its expiry, so it is written with the shortest TTL.
       if (!searched || !state.has_copy[index]) {
@@ -278,7 +203,6 @@ Status RestoreRun::CompareWith(RecordTotals found, const RecordTotals& expired_c
   RecordTotals all = SumOf(&ShardState::lasting);
   all.Add(SumOf(&ShardState::expiring));
   if (found == all) return {};
-  if (!claimed_) return AnotherWriter();
   return DiffersFromBackup(
       expired.records > 0 ? "the cluster and the expired keys have" : "the cluster has", found,
       all);
@@ -319,7 +243,6 @@ Status RunAll(RestoreRun& run, const RestoreRequest& request) {
   if (request.dry_run) return run.Write();
   if (Status begun = request.before_first_write(); !begun) return begun;
   if (Status skipped = run.SkipVersions(); !skipped) return skipped;
-  if (Status claimed = request.resume ? Status() : run.ClaimFirstKey(); !claimed) return claimed;
   if (Status written = run.Write(); !written) return written;
   return run.Compare();
 }

@@ -19,8 +19,6 @@ struct RestoreRequest {
   bool resume = false;
   std::chrono::milliseconds timeout{10'000};  // of each request
   ProgressSink progress = IgnoreProgress;
-  // For a restore that may still be running when another one has finished. It overwrites no key.
-  bool if_absent = false;
   // Makes the same checks, reads the whole backup and reports what a restore would do.
   bool dry_run = false;
   // Called once, on the caller's thread, after all checks that change nothing. Its error ends the

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/backup/copy/backup.h"
+#include "client/backup/copy/cluster_store.h"
 #include "client/backup/copy/shard_gaps.h"
 #include "client/backup/location/fetch.h"
 #include "client/backup/location/location_backup.h"
@@ -83,22 +84,16 @@ void ReportCopy(Context& context, const bulk::CopyReport& run, const ShardGaps& 
     context.err << "decree: warning: cannot copy shard " << shard << ": " << Printable(why) << '\n';
   }
   WarnOfDamage(context, run.damaged);
-  answer["whole_transactions"] = run.whole_transactions;
+  answer["whole_transactions"] = run.one_instant;
   answer["one_instant"] = run.one_instant;
   answer["transactions_paused_ms"] = run.paused.count();
   answer["partial"] = !gaps.empty();
   bulk::AddGaps(answer, gaps);
   if (!gaps.empty()) {
     WarnOfPartialBackup(context, gaps);
-  } else if (!run.whole_transactions) {
-    context.err << "decree: warning: this backup is consistent per shard only, and may hold a part "
-                   "of a transaction; to pause transactions, it needs the write role\n";
-  } else if (run.instant_missed) {
-    context.err << "decree: warning: three attempts to cut all shards at one instant failed; this "
-                   "backup holds each transaction whole, but its shards are of different moments\n";
   } else if (!run.one_instant) {
-    context.err << "note: this backup holds each transaction whole, but no single instant; one "
-                   "instant needs a backup without --partial\n";
+    context.err << "decree: warning: this backup holds every shard, but no single instant, and may "
+                   "hold a part of a transaction\n";
   }
 }
 
@@ -175,6 +170,21 @@ int WithCluster(Context& context,
   return job(calls, *db, (*map)->cluster);
 }
 
+// A partial backup saves the records also while the placement group has no quorum.
+Result<StoreMetadata> ReadMetadata(Context& context, const Client& db, bool partial) {
+  const auto store = bulk::ReadClusterStore(db, partial ? context.timeout() : context.patience());
+  if (!store && !partial) return store.error();
+  if (!store) {
+    context.err << "decree: warning: this backup lacks the settings and tokens: "
+                << Printable(store.error().ToString()) << '\n';
+    return StoreMetadata();
+  }
+  if (!store->has_tokens) {
+    context.err << "decree: warning: this backup lacks the tokens, which need the role admin\n";
+  }
+  return store->metadata;
+}
+
 // Sets the saved options. Returns an exit code if the backup cannot be resumed.
 std::optional<int> ResumeBackup(Context& context, const std::string& directory,
                                 const std::string& state_path, ResumableJob& job) {
@@ -193,7 +203,7 @@ int MakeDirectoryBackup(Context& context, CLI::App& command, const BackupArgs& a
   }
   if (!CheckLocalDirectory(context, "--base", options.base, TargetUse::kRead)) return kExitUsage;
   if (const std::string& name = options.directory;
-      name == "init" || name == "list" || name == "fetch" || name == "prune") {
+      name == "init" || name == "off" || name == "list" || name == "fetch" || name == "prune") {
     context.err << "decree: warning: this writes a backup to the directory ./" << name
                 << "; you may have meant `decree backups " << name << " URL`\n";
   }
@@ -209,7 +219,14 @@ int MakeDirectoryBackup(Context& context, CLI::App& command, const BackupArgs& a
       if (job.options().empty()) return Status();
       return WriteJobState(state_path, {job.options(), cluster.value});
     };
-    const auto done = bulk::BackUp({options, args.partial, context.timeout(),
+    const Result<StoreMetadata> store = ReadMetadata(context, db, args.partial);
+    if (!store) {
+      return context.FailWith(ExitOf(store.error().code()), store.error().ToString(),
+                              "if a quorum is lost, add --partial");
+    }
+    BackupOptions with_store = options;
+    with_store.store = *store;
+    const auto done = bulk::BackUp({with_store, args.partial, context.timeout(),
                                     ShowPhases(context.err, context.err_is_terminal), save_options},
                                    calls, db);
     if (done) RemoveJobState(state_path);
@@ -238,10 +255,15 @@ int MakeLocationBackup(Context& context, const BackupTarget& target, const Backu
   return WithCluster(context, [&](client::NodeCalls& calls, Client& db, ClusterId /*cluster*/) {
     const auto repository = bulk::Repository::Open(*target.location, objects::Access::kCreate);
     if (!repository) return FailAtLocation(context, target, repository.error());
+    const Result<StoreMetadata> store = ReadMetadata(context, db, /*partial=*/false);
+    if (!store) return context.Fail(store.error());
     const auto done =
         bulk::BackUpToLocation(*repository,
-                               {args.options.full, args.take_over, context.timeout(),
-                                ShowPhases(context.err, context.err_is_terminal)},
+                               {.full = args.options.full,
+                                .take_over = args.take_over,
+                                .timeout = context.timeout(),
+                                .progress = ShowPhases(context.err, context.err_is_terminal),
+                                .store = *store},
                                calls, db);
     if (done) return Report(context, repository->name(), *done);
     // The cause may lie with the cluster or with the location.

@@ -80,7 +80,13 @@ void AddBackupRows(const json::value& cluster, Table& table) {
     nodes += (nodes.empty() ? "node " : ", node ") + JsonText(node);
   }
   if (nodes.empty()) return;
-  table.rows.push_back({"WARNING", "waiting for --restore-if-new, and serving no data: " + nodes});
+  const json::value& restore = At(cluster, "restore");
+  const bool by_command =
+      Field(restore, "state") == "restoring" && At(restore, "automatic") != true;
+  table.rows.push_back(
+      {"WARNING", by_command ? "a restore is unfinished, so no node serves data; if it was "
+                               "interrupted, run `decree restore` with --resume or --abandon"
+                             : "waiting for --restore-if-new, and serving no data: " + nodes});
 }
 
 int ShowStatus(Context& context) {

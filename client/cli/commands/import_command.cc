@@ -190,7 +190,7 @@ class ImportRun {
       context_.err << "resuming after " << reader_.unit() << ' ' << done.line << '\n';
     const auto options = context_.ConnectOptions();
     if (!options) return context_.Fail(options.error());
-    const auto backend = client::ConnectRemote(*options, /*bulk=*/true);
+    const auto backend = client::ConnectRemote(*options, client::Purpose::kBulk);
     if (!backend) return context_.Fail(backend.error());
     writer_.emplace(*backend, context_.patience());
     importer_.emplace(*writer_, shards, args_.in_flight, context_.patience(), reader_.unit());

@@ -225,6 +225,11 @@ int PruneBackups(Context& context, const BackupTarget& target, const LocationArg
   return report->problems.empty() ? kExitOk : kExitError;
 }
 
+int EndSchedule(Context& context) {
+  return context.AdminDo("POST", "/v1/admin/store:schedule", json::object(),
+                         "backups are no longer due; a node with --backup-to turns them on again");
+}
+
 }  // namespace
 
 void AddLocationCommands(CLI::App& app, Context& context) {
@@ -232,7 +237,7 @@ void AddLocationCommands(CLI::App& app, Context& context) {
       "backups",
       "Create a location, and list, fetch and prune its backups.\n"
       "A location is s3://BUCKET/PATH or file:///PATH, with the optional parameters endpoint, "
-      "region and key_file. These commands need no cluster.");
+      "region and key_file. Only `off` needs a cluster.");
   group->require_subcommand(1);
   auto args = std::make_shared<LocationArgs>();
   const auto add = [&](const char* name, const char* about,
@@ -271,6 +276,11 @@ void AddLocationCommands(CLI::App& app, Context& context) {
   prune->add_option("--keep-all", args->keep_all, "Keep every backup for this long, at least 1d.")
       ->type_name("DURATION")
       ->capture_default_str();
+  group
+      ->add_subcommand("off",
+                       "Make the cluster forget that backups are due, which ends their alarm.\n"
+                       "First remove --backup-to from every node, or the schedule begins again.")
+      ->callback([&context] { context.run = EndSchedule; });
 }
 
 }  // namespace decree::cli

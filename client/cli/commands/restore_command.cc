@@ -4,12 +4,13 @@
 #include "client/backup/copy/shard_gaps.h"
 #include "client/backup/restore/location_source.h"
 #include "client/backup/restore/prefix_restore.h"
-#include "client/backup/restore/restore.h"
+#include "client/backup/restore/restore_attempt.h"
 #include "client/cli/bulk/backup_target.h"
 #include "client/cli/bulk/resumable_job.h"
 #include "client/cli/context.h"
 #include "client/cli/interrupt.h"
 #include "client/cli/progress.h"
+#include "client/src/remote_backend.h"
 #include "kv/base/check.h"
 #include "kv/base/shell_word.h"
 #include "kv/base/time_text.h"
@@ -26,7 +27,28 @@ struct RestoreArgs {
   bool resume = false;
   bool accept_loss = false;
   bool dry_run = false;
+  bool abandon = false;
 };
+
+// The cluster, as a whole restore reaches it.
+struct Restorer {
+  bulk::RestoreFact seen;
+  Client db;
+};
+
+Result<Restorer> ConnectRestorer(Context& context) {
+  const Result<bulk::ClusterStore> store = bulk::ReadClusterStore(context.db(), context.patience());
+  if (!store) return store.error();
+  if (store->metadata.id == 0) {
+    return Error(Errc::kImpossible, "the cluster runs release 0.7.0; upgrade it before a restore");
+  }
+  if (!store->has_tokens) return Error(Errc::kUnauthorized, "a whole restore needs the role admin");
+  const Result<ClientOptions> options = context.ConnectOptions();
+  if (!options) return options.error();
+  const auto backend = client::ConnectRemote(*options, client::Purpose::kRestore);
+  if (!backend) return backend.error();
+  return Restorer{store->restore, Client(*backend, context.patience())};
+}
 
 class RestoreCommand {
  public:
@@ -44,6 +66,7 @@ class RestoreCommand {
   int FromLocation();
 
  private:
+  Status Connect();
   std::optional<int> RefuseTarget();
   int Write(std::unique_ptr<bulk::RestoreSource> opened);
   int ReportDryRun(const bulk::RestoreReport& run);
@@ -54,7 +77,8 @@ class RestoreCommand {
   const RestoreArgs& args_;
   const BackupTarget source_;
   const ResumableJob job_;
-  std::uint64_t time_ms_ = 0;  // of the backup
+  std::uint64_t time_ms_ = 0;         // of the backup
+  std::optional<Restorer> restorer_;  // of a whole restore
 };
 
 int RestoreCommand::FromDirectory() {
@@ -76,8 +100,15 @@ int RestoreCommand::FromDirectory() {
 
 int RestoreCommand::FromLocation() {
   int exit = kExitOk;
-  const auto chosen = ChooseBackup(context_, source_, args_.choice, &exit);
+  auto chosen = ChooseBackup(context_, source_, args_.choice, &exit);
   if (!chosen) return exit;
+  if (const Status connected = Connect(); !connected) return context_.Fail(connected.error());
+  // A newer backup may have been made since the restore was interrupted.
+  if (args_.resume && restorer_ && restorer_->seen.phase == RestorePhase::kRestoring &&
+      !args_.choice.at_ms) {
+    auto begun = bulk::ReadIndexOfSource(chosen->repository, restorer_->seen.backup);
+    if (begun) chosen->index = *std::move(begun);
+  }
   exit = Write(
       bulk::MakeLocationSource(chosen->repository, chosen->index, {args_.choice.ScratchParent()}));
   if (exit != kExitOk || args_.prefix || args_.dry_run) return exit;
@@ -90,19 +121,33 @@ int RestoreCommand::FromLocation() {
   return exit;
 }
 
+Status RestoreCommand::Connect() {
+  if (args_.prefix || restorer_) return {};
+  Result<Restorer> connected = ConnectRestorer(context_);
+  if (!connected) return connected.error();
+  restorer_.emplace(*std::move(connected));
+  return {};
+}
+
 // Returns an exit code if the cluster cannot take the restore.
 std::optional<int> RestoreCommand::RefuseTarget() {
-  if (args_.prefix) {
+  if (const Status connected = Connect(); !connected) return context_.Fail(connected.error());
+  if (!restorer_) {
     const auto shards = context_.db().ShardCount();
     return shards ? std::nullopt : std::optional(context_.Fail(shards.error()));
   }
+  if (restorer_->seen.phase == RestorePhase::kRestoring && !args_.resume) {
+    return context_.FailWith(kExitPrecondition,
+                             "cannot restore: another restore is running, or was interrupted",
+                             "continue an interrupted one with --resume, or end it with `decree "
+                             "restore --abandon`");
+  }
   const Status target =
-      bulk::CheckRestoreTarget({args_.resume, context_.patience()}, context_.db());
+      bulk::CheckRestoreTarget({args_.resume, context_.patience()}, restorer_->db);
   if (target) return std::nullopt;
   if (target.error() != Errc::kPreconditionFailed) return context_.Fail(target.error());
   return context_.FailWith(kExitPrecondition, target.error().detail(),
-                           "restore into a new cluster, or add --resume to continue an interrupted "
-                           "restore; to get back some keys, use --prefix");
+                           "restore into a new cluster; to get back some keys, use --prefix");
 }
 
 int RestoreCommand::Write(std::unique_ptr<bulk::RestoreSource> opened) {
@@ -118,11 +163,11 @@ int RestoreCommand::Write(std::unique_ptr<bulk::RestoreSource> opened) {
   const auto done = args_.prefix ? bulk::RestorePrefix({*args_.prefix, args_.overwrite, timeout,
                                                         progress(), args_.dry_run},
                                                        *backup, context_.db())
-                                 : bulk::Restore({.resume = args_.resume,
-                                                  .timeout = timeout,
-                                                  .progress = progress(),
-                                                  .dry_run = args_.dry_run},
-                                                 *backup, context_.db());
+                                 : bulk::AttemptRestore({.resume = args_.resume,
+                                                         .timeout = timeout,
+                                                         .progress = progress(),
+                                                         .dry_run = args_.dry_run},
+                                                        {restorer_->seen}, *backup, restorer_->db);
   if (done) return Report(*done);
   if (backup->download_failed()) {
     const std::string scratch = HintForScratch(done.error());
@@ -200,7 +245,26 @@ std::string RestoreCommand::NextStep(const Error& error) const {
   return "fix the cause, then run `" + job_.ResumeCommandWith(pinned) + "`";
 }
 
+int Abandon(Context& context) {
+  const Result<Restorer> restorer = ConnectRestorer(context);
+  if (!restorer) return context.Fail(restorer.error());
+  const Status ended = bulk::AbandonRestore(restorer->seen, restorer->db, context.patience());
+  if (!ended) return context.Fail(ended.error());
+  const Result<std::uint64_t> keys = context.db().Count({.read = {context.patience()}});
+  if (!keys) return context.Fail(keys.error());
+  const std::string holds = restorer->seen.phase == RestorePhase::kPending
+                                ? "it is empty"
+                                : "it holds " + FormatCount(static_cast<double>(*keys)) +
+                                      " keys, which may be only a part of the backup";
+  return context.ShowDone(json::object{{"keys", *keys}},
+                          "the restore is abandoned, and the store serves clients; " + holds);
+}
+
 int Restore(Context& context, CLI::App& command, RestoreArgs args) {
+  if (args.abandon) return Abandon(context);
+  if (command.count("DIR|URL") == 0) {
+    return context.FailWith(kExitUsage, "DIR|URL is required", "see `decree restore --help`");
+  }
   if ((args.overwrite || args.hex) && !args.prefix) {
     return context.FailWith(kExitUsage,
                             std::string(args.hex ? "--hex" : "--overwrite") + " needs --prefix");
@@ -225,7 +289,7 @@ void AddRestoreCommand(CLI::App& app, Context& context) {
                          "Restore a backup into an empty cluster of any size, or one prefix into "
                          "any cluster.\n"
                          "Values and remaining TTLs are restored. Keys get new, higher versions.");
-  restore->add_option("DIR|URL", args->source, "Backup directory or location.")->required();
+  restore->add_option("DIR|URL", args->source, "Backup directory or location.");
   args->choice.AddAtOption(*restore);
   args->choice.AddScratchOption(*restore,
                                 "Where the shards of a backup from a location are stored, a few at "
@@ -242,6 +306,12 @@ void AddRestoreCommand(CLI::App& app, Context& context) {
                     "This changes nothing.");
   restore->add_flag("--accept-loss,--partial", args->accept_loss,
                     "Restore a partial backup, which may lack acknowledged writes.");
+  auto* abandon = restore->add_flag(
+      "--abandon", args->abandon,
+      "End an unfinished restore. The store then serves the keys that it has got so far.");
+  for (CLI::Option* other : restore->get_options()) {
+    if (other != abandon && other != restore->get_help_ptr()) abandon->excludes(other);
+  }
   restore->callback([&context, restore, args] {
     context.run = [restore, args](Context& c) { return Restore(c, *restore, *args); };
   });

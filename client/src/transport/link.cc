@@ -155,6 +155,9 @@ void Link::OnConnected() {
   shared_->keys.RefreshToken();
   token_ = shared_->keys.token;
   if (!token_.empty()) AppendFrame(greeting, kTokenFrame, token_);
+  if (shared_->restorer) {
+    AppendFrame(greeting, static_cast<std::uint16_t>(FrameType::kRestorer), {});
+  }
   frames_ = std::make_shared<FrameLink>(std::move(*wire_), shared_from_this(), outbox_);
   wire_.reset();
   frames_->Start(std::move(greeting));

@@ -35,6 +35,7 @@ struct LinkShared {
   Keys keys = {};
   ClusterId cluster;
   bool has_map = false;
+  bool restorer = false;  // see FrameType::kRestorer
   std::shared_ptr<Resolver> resolver = std::make_shared<Resolver>();
   std::function<void()> on_link_changed = nullptr;  // a link has opened or failed
 };

@@ -227,8 +227,12 @@ int decree_restore_at(decree_t* db, const char* url, int64_t unix_ms, uint32_t f
 int decree_restore_with_options(decree_t* db, const char* directory,
                                 const decree_restore_options_t* options,
                                 decree_restore_summary_t* summary, decree_error_t** error);
+// Ends an unfinished restore, after which the store serves what it holds.
+int decree_abandon_restore(decree_t* db, decree_error_t** error);
 // Stops an embedded store and frees `db`. No other call on `db` may be running.
 void decree_close(decree_t* db);
+// The same, but returns the error of the last backup that `backup_to` makes. It always frees `db`.
+int decree_close_and_report(decree_t* db, decree_error_t** error);
 
 // Reads a key. DECREE_NOT_FOUND if it does not exist. Free the row with decree_row_free.
 int decree_get(decree_t* db, const char* key, size_t key_size, const decree_read_options_t* options,

@@ -166,7 +166,12 @@ class Node {
   // Hands over leaderships, finishes what is under way until the grace is over, closes the store.
   // Flushing unreplicated shards, which speeds up the next Open, can add about 2 seconds.
   // Calls made later answer kShuttingDown. Again: nothing. Not inside a completion handler.
+  // With `backup_to`, it first saves unsaved writes if the store cannot go on without this node.
   void Stop(std::chrono::milliseconds grace);
+  // The same, but returns the error of that last backup. The store is closed in any case.
+  Status StopAndReport(std::chrono::milliseconds grace);
+  // Ends an unfinished restore, after which the store serves what it holds.
+  Status AbandonRestore();
 
  private:
   struct Impl;

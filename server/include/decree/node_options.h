@@ -126,10 +126,12 @@ struct NodeOptions {  // only `dirs` is needed
   // Every backup is kept for so long, which is at least a day.
   std::chrono::milliseconds backup_keep_all = std::chrono::days(1);
   std::chrono::milliseconds backup_keep = std::chrono::days(30);  // and one a day for so long
-  // If `backup_to` holds only other clusters' backups, Open restores the newest before it returns.
-  // It fails if that is impossible, or if the location is unreachable for `join_timeout`. Once an
-  // Open has succeeded with this option, later ones do not look at the location.
+  // If this Open creates the store, it restores the newest backup at `backup_to` before it returns.
+  // It fails if that is impossible, or if it has waited for `join_timeout`: for the location, or
+  // for the end of the cluster that backs up there.
   bool restore_if_new = false;
+  // How long a stop may take for a last backup, if it ends the store's service. 0: it makes none.
+  std::chrono::milliseconds backup_stop_timeout = std::chrono::seconds(25);
 
   // How often the replicas of all shards are compared in the background. 0: never.
   std::chrono::seconds compare_every = std::chrono::days(1);

@@ -178,8 +178,8 @@ std::uint64_t HttpRoutes::Handle(std::size_t worker, HttpRequest&& request, Http
   const auto target = ParseTarget(request.target);
   const std::string_view path = target ? std::string_view(target->path) : std::string_view();
   if (target && !WrongPort(request.part, path)) {
-    if (door_.AwaitsRestore() && IsData(path)) {
-      return Refuse(done, Signed(ErrorResponse(Errc::kUnavailable, node::kAwaitsRestore)));
+    if (const std::string_view why = door_.WhyRefusesClients(); !why.empty() && IsData(path)) {
+      return Refuse(done, Signed(ErrorResponse(Errc::kUnavailable, std::string(why))));
     }
     if (path.starts_with(kKvPrefix)) return Key(worker, request, *target, std::move(done));
     if (path == kScanPath) return Scan(worker, request, *target, Signing(std::move(done)));

@@ -137,6 +137,7 @@ void NativeSession::OnFrame(const Frame& frame) {
   if (!greeted_) return Close("the first frame is not a Hello handshake");
   if (type == FrameType::kRequest) return OnRequest(frame);
   if (type == FrameType::kConsensus) return OnConsensus(frame);
+  if (type == FrameType::kRestorer && !std::exchange(restorer_, true)) return;
   if (frame.type == kTokenFrame) return OnToken(frame);
   Close("unknown frame type " + std::to_string(frame.type));
 }
@@ -222,9 +223,12 @@ void NativeSession::OnRequest(const Frame& frame) {
     ++unanswered_;
     return Refuse(id, admitted.error().code(), admitted.error().detail());
   }
-  if (!peer && IsShardCall(request.method) && door_.AwaitsRestore()) {
+  const bool is_open = guard_ == nullptr || !guard_->closed();
+  const bool restores = restorer_ && (is_open || (access_ && access_->role == Role::kAdmin));
+  const std::string_view closed = peer || restores ? "" : door_.WhyRefusesClients();
+  if (!closed.empty() && IsShardCall(request.method)) {
     ++unanswered_;
-    return Refuse(id, Errc::kUnavailable, node::kAwaitsRestore);
+    return Refuse(id, Errc::kUnavailable, std::string(closed));
   }
   if (TraitsOf(request.method).load == MethodTraits::Load::kPoll && !draining_) {
     return OnWatch(id, std::move(request), relay_to);

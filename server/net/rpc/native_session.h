@@ -75,6 +75,7 @@ class NativeSession final : public FrameLink::Owner,
   std::shared_ptr<FrameLink> link_;
   bool greeted_ = false;
   bool claims_ = false;                      // it has sent FrameType::kClaim
+  bool restorer_ = false;                    // see FrameType::kRestorer
   Hello hello_;                              // the other side's
   Instant heard_;
   std::string remote_;

@@ -224,17 +224,26 @@ void AddUnscheduledBackupAlarm(const AdminView& view, json::array& alarms) {
     if (!heard.report.backup.scheduled || !view.leader.Alive(node)) continue;
     nodes += (nodes.empty() ? "node " : ", node ") + ToString(node);
   }
-  if (nodes.empty()) return;
-  AddNodeAlarm(alarms, "backup_stale", view.self,
-               "no backups are made: --backup-to is set on " + nodes + ", but not on node " +
-                   ToString(view.self) + ", the placement leader; set it on every node");
+  const std::string& due = view.backup.config.location;
+  const std::string leader = "node " + ToString(view.self) + ", the placement leader";
+  if (!nodes.empty()) {
+    AddNodeAlarm(alarms, "backup_stale", view.self,
+                 "no backups are made: --backup-to is set on " + nodes + ", but not on " + leader +
+                     "; set it on every node");
+  } else if (!due.empty()) {
+    AddNodeAlarm(alarms, "backup_stale", view.self,
+                 "no backups are made to " + due + ": --backup-to is not set on " + leader +
+                     "; set it on every node, or run `decree backups off`");
+  }
 }
 
 void AddBackupAlarms(const AdminView& view, json::array& alarms) {
   const std::string& location = view.backup.config.location;
   const BackupState& state = view.backup.state;
-  if (location.empty()) return AddUnscheduledBackupAlarm(view, alarms);
-  if (view.backup.stale) {
+  if (!view.backup.scheduled_here) return AddUnscheduledBackupAlarm(view, alarms);
+  if (state.displaced) {
+    AddNodeAlarm(alarms, "backup_stale", view.self, "no backups are made: " + state.error);
+  } else if (view.backup.stale) {
     const std::string newest =
         state.time_ms == 0 ? "no backup of this cluster is known in " + location
                            : "the newest backup in " + location + " is from " +

@@ -25,6 +25,7 @@ inline constexpr char kDrainOff[] =
 inline constexpr Duration kReportPoll = 50ms;  // whether a report has come that is waited for
 
 AdminResponse AdminOk(const boost::json::value& body, std::uint32_t status = 200);
+boost::json::object RestoreJson(const rebalance::StoreRecord& store);
 inline Error NoPlacementLeader() {
   return {Errc::kUnavailable, "the placement group has no leader"};
 }
@@ -97,6 +98,9 @@ struct AdminService::Impl {
   void CheckStop(AdminCall&& call);
   void FinalizeUpgrade(AdminCall&& call);
   void PatchSettings(AdminCall&& call);
+  void GetStore(AdminCall&& call);
+  void ChangeStore(AdminCall&& call);
+  void AwaitMap(AdminCall&& call, std::uint64_t version, Instant deadline, AdminResponse answer);
   void GetTokens(AdminCall&& call);
   void PutToken(AdminCall&& call);
   void DeleteToken(AdminCall&& call);

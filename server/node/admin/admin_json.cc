@@ -221,7 +221,6 @@ json::value BackupJson(const BackupStatus& backup) {
           {"error", state.error.empty() ? json::value() : json::value(state.error)}};
 }
 
-// Below format level 7, the leader knows this only of itself.
 json::array NodesAwaitingRestoreJson(const AdminView& view) {
   json::array nodes;
   for (const auto& [node, heard] : view.leader.heard()) {

@@ -43,7 +43,7 @@ struct Route {
   bool also_in_query = false;   // the fields may be query parameters instead
 };
 using Impl = AdminService::Impl;
-constexpr std::array<Route, 35> kRoutes = {{
+constexpr std::array<Route, 40> kRoutes = {{
     {"cluster", false, "", "GET", &Impl::GetCluster, true},
     {"nodes", false, "", "GET", &Impl::GetNodes, true},
     {"nodes", true, "drain", "POST", &Impl::ChangeNode, false, "for_s safe"},
@@ -72,6 +72,13 @@ constexpr std::array<Route, 35> kRoutes = {{
     {"settings", false, "", "GET", &Impl::GetSettings},
     {"settings", false, "", "PATCH", &Impl::PatchSettings, false, "*"},
     {"upgrade", false, "finalize", "POST", &Impl::FinalizeUpgrade},
+    {"store", false, "", "GET", &Impl::GetStore},
+    {"store", false, "begin-restore", "POST", &Impl::ChangeStore, false, "after backup automatic"},
+    {"store", false, "end-restore", "POST", &Impl::ChangeStore, false,
+     "attempt complete id generation settings"},
+    {"store", false, "schedule", "POST", &Impl::ChangeStore, false,
+     "location every_ms time content"},
+    {"tokens", false, "export", "GET", &Impl::GetStore},
     {"tokens", false, "", "GET", &Impl::GetTokens},
     {"tokens", true, "", "PUT", &Impl::PutToken, true, "role prefix hash"},
     {"tokens", true, "", "DELETE", &Impl::DeleteToken, true},
@@ -226,6 +233,7 @@ AdminView Impl::View() const {
 void Impl::GetCluster(AdminCall&& call) {
   json::object cluster = ClusterJson(View());
   cluster["format_level"] = port.state()->format_level();
+  cluster["restore"] = RestoreJson(port.state()->store());
   cluster["upgrade_due"] = upgrader.UpgradeIsDue();
   call.done(AdminOk(cluster));
 }

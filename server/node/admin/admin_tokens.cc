@@ -1,5 +1,5 @@
-// Tokens of the cluster. What was made stays with whoever made it: a hash comes in, and none goes
-// out.
+// Tokens of the cluster. What was made stays with whoever made it: a hash comes in, and goes out
+// only into backups.
 #include <algorithm>
 
 #include "rebalance/placement/display_text.h"

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "consensus/messages.h"
@@ -36,8 +37,8 @@ class NodeDoor {
   virtual NodeId id() const = 0;
   virtual ClusterId cluster() const = 0;
   virtual bool ready() const = 0;
-  // While true, the listeners refuse the data requests of clients.
-  virtual bool AwaitsRestore() const { return false; }
+  // Unless it is empty, the listeners refuse the data requests of clients.
+  virtual std::string_view WhyRefusesClients() const { return {}; }
   virtual void CheckStrictReadiness(ReadinessScope /*scope*/,
                                     const std::function<void(const Status&)>& done) {
     done(Error(Errc::kUnavailable, "this node does not support strict readiness"));

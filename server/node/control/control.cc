@@ -9,6 +9,7 @@
 #include "kv/base/mark.h"
 #include "rebalance/placement/founding.h"
 #include "server/node/health/serving_check.h"
+#include "server/node/upgrade/old_restore_wait.h"
 
 namespace decree::node {
 namespace {
@@ -101,7 +102,7 @@ NodeFigures Control::Figures() {
   NodeFigures figures = reporter_.figures();
   figures.placement = desk_.Figures();
   figures.ended_moves = desk_.ended_moves();
-  figures.backup = backups_.status();
+  figures.backup = desk_.Backup();
   figures.clock_skew_ms = clocks_.Report().skew_ms[identity_.node];
   figures.memory_budget_bytes = node_->config.memory.total_bytes;
   if (node_->row_cache) figures.row_cache = node_->row_cache->Count();
@@ -114,6 +115,7 @@ NodeFigures Control::Figures() {
 }
 
 void Control::CheckReadiness(ReadinessScope scope, StrictReadiness::Done done) {
+  if (node_->leaving) return done(Error(Errc::kUnavailable, "this node is stopping"));
   if (const Status open = backups_.CheckRestoreWait(); !open) return done(open);
   if (scope == ReadinessScope::kServing) {
     const auto map = maps_.map();
@@ -143,9 +145,10 @@ void Control::OnBooted(Result<BootResult> boot) {
   node_->cluster_id = identity_.cluster.value;
   node_->created = boot->created;
   format_.Use(boot->levels);
+  if (Status over = CheckNoOldRestoreWait(*node_, catalogs_); !over) return FinishStart(over);
   node_->transport->SetIdentity(identity_.cluster, identity_.node);
   tokens_.Start(std::move(boot->tokens));
-  backups_.Start(boot->created);
+  backups_.Start();
   if (boot->map) maps_.Offer(std::move(*boot->map));
   const Duration timeout = node_->config.join_timeout;
   if (timeout > Duration{0} && maps_.map() && rebalance::IsProvisional(*maps_.map())) {
@@ -206,6 +209,7 @@ void Control::OnReplicasOpened() {
 void Control::ServeIfReady() {
   if (!opened_ || !maps_.saved() || !ready_ || node_->serving || node_->stopping) return;
   if (rebalance::IsProvisional(*maps_.map())) return;
+  if (EndsRestoreWait(maps_.map()->store, maps_.map()->nodes.size())) return;
   node_->serving = true;
   reporter_.Start();
   relief_.Start();
@@ -242,19 +246,29 @@ void Control::OnJoinTimeout() {
 }
 
 rebalance::PlacementChange Control::FirstDecree() {
-  if (identity_.founding->cluster) return *identity_.founding;
+  const auto decree = [this](auto bootstrap) -> rebalance::PlacementChange {
+    const bool waits = node_->config.backup.restore_if_new && node_->format_level >= kFormatLevel8;
+    if (waits) return rebalance::BootstrapToRestore{std::move(bootstrap)};
+    return bootstrap;
+  };
+  if (identity_.founding->cluster) return decree(*identity_.founding);
   rebalance::Bootstrap bootstrap{identity_.cluster, std::max(identity_.shards, 1U),
                                  identity_.replicas,
                                  DescribeNode(*node_, catalogs_, identity_.node)};
-  return rebalance::BootstrapAtLevel{
-      std::move(bootstrap), node_->format_level, {/*split=*/identity_.shards == 0}};
+  return decree(rebalance::BootstrapAtLevel{
+      std::move(bootstrap), node_->format_level, {/*split=*/identity_.shards == 0}});
 }
 
-void Control::ProposeBootstrap() {
-  if (bootstrap_proposed_) return;
-  bootstrap_proposed_ = true;
-  desk_.Propose(FirstDecree(), [this](CommandResult result) {
-    bootstrap_proposed_ = result.code == Errc::kOk;  // else again when this node leads again
+// A store from --init waits for a restore, because only its next start says whether it wants one.
+bool Control::EndsRestoreWait(const StoreStatus& store, std::size_t members) const {
+  return store.restore == RestorePhase::kPending && members == 1 &&
+         !node_->config.backup.restore_if_new;
+}
+
+void Control::ProposeOnce(rebalance::PlacementChange change) {
+  if (std::exchange(proposed_, true)) return;
+  desk_.Propose(std::move(change), [this](CommandResult result) {
+    proposed_ = result.code == Errc::kOk;  // else again when this node leads again
   });
 }
 
@@ -268,13 +282,17 @@ void Control::OnPlacementHost() {
   const rebalance::PlacementState* state = desk_.state();
   if (!state) return;
   if (state->bootstrapped()) {
+    const rebalance::StoreRecord store = state->store();
+    const bool ends = EndsRestoreWait(store.status, state->Members().size());
     maps_.Offer(state->Map());
+    if (ends && node_->LeadsPlacement()) ProposeOnce(rebalance::EndRestore{store.attempt});
   } else if ((identity_.founder || identity_.founding->cluster) && node_->LeadsPlacement()) {
-    ProposeBootstrap();
+    ProposeOnce(FirstDecree());
   }
 }
 
 void Control::OnMapChanged(const ShardMap& map) {
+  node_->awaits_restore = rebalance::IsProvisional(map) || !map.store.admits_clients();
   search_.SetAddresses();
   std::vector<NodeId> members;
   for (const NodeAddress& member : map.nodes) members.push_back(member.node);
@@ -310,6 +328,13 @@ void Control::OnClaimed(ClusterId by) {
 }
 
 // ---- the end ----
+
+void Control::RefuseClients(Duration grace, std::function<void()> done) {
+  node_->leaving = true;
+  const auto requests = [](Worker& worker) { return worker.router().under_way(); };
+  AwaitZero(requests, node_->control_executor().Now() + grace,
+            [done = std::move(done)](std::size_t) { done(); });
+}
 
 void Control::HandOver(Duration grace, std::function<void()> done) {
   if (node_->serving && node_->has_peers) reporter_.AnnounceStop();

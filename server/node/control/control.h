@@ -26,6 +26,7 @@ class Control {
   WorkerListener& listener() { return dispatcher_; }  // any thread
 
   void Start(std::function<void(Status)> ready);
+  void RefuseClients(Duration grace, std::function<void()> done);
   void HandOver(Duration grace, std::function<void()> done);
   void Stop(Duration grace, std::function<void()> done);
   void OnClaimed(ClusterId by);
@@ -42,7 +43,8 @@ class Control {
   void FinishStart(Status status);
   void OnJoinTimeout();
   rebalance::PlacementChange FirstDecree();
-  void ProposeBootstrap();
+  bool EndsRestoreWait(const StoreStatus& store, std::size_t members) const;
+  void ProposeOnce(rebalance::PlacementChange change);  // the one that this start needs
   void OnPlacementHost();  // a replica of the placement group on this node changed
   void OnMapChanged(const ShardMap& map);
   void OnDiskFailed(store::Disk& disk, const Error& error);
@@ -64,7 +66,7 @@ class Control {
   MapCache maps_;
   TokenKeeper tokens_{*node_, catalogs_};
   FormatKeeper format_{*node_, catalogs_};
-  BackupMonitor backups_{*node_, catalogs_};
+  BackupMonitor backups_{*node_};
   DuplicateCheck duplicates_{*node_, catalogs_, maps_};
   FounderGuard founder_{*node_, catalogs_, maps_};
   RestoreGuard restores_;
@@ -85,7 +87,7 @@ class Control {
   std::function<void(Status)> ready_;
   Instant started_;
   bool opened_ = false;  // the replicas on the disks
-  bool bootstrap_proposed_ = false;
+  bool proposed_ = false;
 };
 
 }  // namespace decree::node

@@ -104,7 +104,9 @@ void ControlDispatcher::HandleMap(NodeId from, const RpcRequest& request, const 
   }
   const auto map = to_.maps.map();
   if (!map) return reply(Refusal(Errc::kBusy, "this node is starting"));
-  RpcResponse response = Success(Encode(*map), node_->node());
+  ShardMap told = *map;
+  if (!from) told.store = {};  // a client of the previous release could not decode it
+  RpcResponse response = Success(Encode(told), node_->node());
   response.map_version = map->version;
   response.info->format_level = node_->format_level.load();
   reply(std::move(response));

@@ -20,8 +20,8 @@ struct NodeShared : NodeResources {
   std::atomic<bool> serving{false};
   std::atomic<bool> stopping{false};
   std::atomic<bool> leads_placement{false};
-  std::atomic<bool> awaits_restore{false};
-  std::atomic<bool> never_admitted_clients{false};  // meaningful while it awaits a restore
+  std::atomic<bool> awaits_restore{true};  // until a shard map says otherwise
+  std::atomic<bool> leaving{false};        // it refuses clients, and will stop after a backup
 
   Worker& WorkerOf(ShardId shard) { return *workers[WorkerIndexOf(shard, workers.size())]; }
   // Any thread.

@@ -6,6 +6,7 @@
 #include "kv/api/implicit_session.h"
 #include "kv/api/limits.h"
 #include "kv/api/payload.h"
+#include "kv/api/restore.h"
 #include "kv/base/bug.h"
 #include "kv/routing/key_scan.h"
 
@@ -95,6 +96,10 @@ Status CheckRequest(const CommandView& command, ShardId shard, const ShardMap* m
     return Error(Errc::kImpossible, "the range token was not made by a scan");
   }
   if (status && command.kind == CommandKind::kCrossShardBatch) {
+    // Its steps would not carry the mark. The restorer then writes the records one by one.
+    if (RestoreAttemptOf(command) != 0) {
+      return Error(Errc::kInvalidArgument, "a batch of a restore must stay in one shard");
+    }
     return CheckHome(command, shard, map, depth);
   }
   VisitKeys(command, [&](const KeyAccess& access) {

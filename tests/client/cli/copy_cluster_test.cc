@@ -70,7 +70,7 @@ TEST_F(CopyClusterTest, EachFailedCutOrSourceIsFollowedByANewInstant) {
   failing_reads_ = 2;
   const CopyReport report = Copy().value();
   EXPECT_EQ(snapshots_, 4);
-  EXPECT_TRUE(report.one_instant && report.whole_transactions);
+  EXPECT_TRUE(report.one_instant);
   EXPECT_EQ(report.paused.count(), 4 * 3);
   EXPECT_EQ(report.bytes_read, 1U);
   EXPECT_EQ(sink_.begun.size(), 1U);
@@ -106,7 +106,7 @@ TEST_F(CopyClusterTest, OnlyAPartialBackupSettlesForLess) {
   cut_error_ = Errc::kCorruption;
   EXPECT_EQ(Copy().error(), Errc::kCorruption);
   const CopyReport report = Copy(/*partial=*/true).value();
-  EXPECT_FALSE(report.one_instant || report.whole_transactions);
+  EXPECT_FALSE(report.one_instant);
   EXPECT_TRUE(report.gaps.empty());
 }
 

@@ -1,4 +1,4 @@
-// The alarms of scheduled backups, and the wait of restore_if_new. The test acts as the scheduler.
+// The alarms of scheduled backups. The test acts as the scheduler.
 #include <gmock/gmock.h>
 
 #include <boost/json.hpp>
@@ -12,9 +12,7 @@ namespace {
 
 class BackupAlarmScenarioTest : public ScenarioTest {
  protected:
-  static node::BackupConfig Schedule(bool restore_if_new = false) {
-    return {"file:///backups", 10s, restore_if_new};
-  }
+  static node::BackupConfig Schedule() { return {"file:///backups", 10s}; }
 
   void Restart(MachineId id, const node::BackupConfig& backup) {
     cluster_->node(id).Crash();
@@ -53,11 +51,9 @@ class BackupAlarmScenarioTest : public ScenarioTest {
     return {};
   }
 
-  void EndWait(MachineId id) {
-    std::optional<Status> saved;
-    Core(id).EndRestoreWait([&saved](const Status& status) { saved = status; });
-    ASSERT_TRUE(world_.RunUntil([&] { return saved.has_value(); }, 10 * kSeconds));
-    EXPECT_TRUE(*saved);
+  void RecordSchedule(const std::string& body) {
+    const auto answer = cluster_->Admin(1, "POST", "/v1/admin/store:schedule", body);
+    ASSERT_EQ(answer.value().status, 200U);
   }
 };
 
@@ -122,19 +118,28 @@ TEST_F(BackupAlarmScenarioTest, ALeaderWithoutALocationNamesTheNodesThatHaveOne)
   EXPECT_EQ(ReasonOf("backup_stale"), "");
 }
 
-TEST_F(BackupAlarmScenarioTest, TheEndOfTheWaitSurvivesACrash) {
-  Form(3, {.shards = 1, .disks = 2});
-  for (MachineId id = 1; id <= 3; ++id) Restart(id, Schedule(true));
-  world_.RunFor(2 * kSeconds);
-  EXPECT_EQ(ClusterPage().at("nodes_awaiting_restore"), (boost::json::array{1, 2, 3}));
-  EXPECT_EQ(cluster_->Put(1, "k", "as the restore does").code, Errc::kOk);
-  EndWait(2);
-  EXPECT_FALSE(Core(2).AwaitsRestore());
-  for (MachineId id = 1; id <= 3; ++id) Restart(id, Schedule(true));
-  EXPECT_TRUE(Core(1).AwaitsRestore());
-  EXPECT_FALSE(Core(2).AwaitsRestore());
-  world_.RunFor(2 * kSeconds);
-  EXPECT_EQ(ClusterPage().at("nodes_awaiting_restore"), (boost::json::array{1, 3}));
+TEST_F(BackupAlarmScenarioTest, TheScheduleOutlastsTheNodesThatHadIt) {
+  Form(1, {.shards = 1, .replicas = 1});
+  RecordSchedule(R"({"location":"file:///backups","every_ms":10000,"time":77})");
+  Restart(1, {});
+  EXPECT_THAT(ReasonOf("backup_stale"), testing::HasSubstr("decree backups off"));
+  EXPECT_EQ(ClusterPage().at("backup").at("time"), 77);
+  RecordSchedule("{}");
+  EXPECT_EQ(ReasonOf("backup_stale"), "");
+  EXPECT_TRUE(ClusterPage().at("backup").is_null());
+}
+
+TEST_F(BackupAlarmScenarioTest, ANodeThatKeepsRestartingRaisesTheAlarm) {
+  Form(1, {.shards = 1, .replicas = 1});
+  RecordSchedule(R"({"location":"file:///backups","every_ms":10000})");
+  for (int start = 0; start < 4; ++start) {
+    Restart(1, Schedule());
+    world_.RunFor(9 * kSeconds);
+    if (start == 0) {
+      EXPECT_EQ(ReasonOf("backup_stale"), "");
+    }
+  }
+  EXPECT_NE(ReasonOf("backup_stale"), "");
 }
 
 }  // namespace

@@ -32,7 +32,7 @@ void ServeReady(NodeDoor& door, Executor& home, const Target& target, const Http
   if (AsksForCheck(target, "caught_up")) scope = node::ReadinessScope::kThisNode;
   if (AsksForCheck(target, "strict")) scope = node::ReadinessScope::kAllVoters;
   // The control plane knows the last error, and gives it as the result of any check.
-  if (!scope && door.AwaitsRestore()) scope = node::ReadinessScope::kServing;
+  if (!scope && !door.WhyRefusesClients().empty()) scope = node::ReadinessScope::kServing;
   if (!scope) return done(ReadinessResponse({}));
   door.CheckStrictReadiness(*scope, [&home, done](const Status& status) {
     home.Post([done, status] { done(ReadinessResponse(status)); });

@@ -30,7 +30,7 @@ struct MetricsPage::Round {
   void Finish(const node::NodeFigures& figures) {
     const NodeDoor& door = page->door_;
     const Duration up = page->runtime_.executor(home).Now() - page->opened_;
-    const bool ready = door.ready() && !door.AwaitsRestore();
+    const bool ready = door.ready() && door.WhyRefusesClients().empty();
     const NodeFacts facts{std::chrono::duration<double>(up).count(), DECREE_VERSION,
                           door.id().value, ready, door.CertificateEnds()};
     done(ToPrometheus(sum, facts, figures, ProcessFigures::Now()));

@@ -133,6 +133,12 @@ ReplicaFindings PlacementDesk::Findings() {
   return findings;
 }
 
+BackupStatus PlacementDesk::Backup() {
+  const rebalance::PlacementState* known = state();
+  return backups_.status(known ? known->backup_schedule() : rebalance::BackupScheduleRecord(),
+                         Time());
+}
+
 WallMs PlacementDesk::Time() {
   const auto replica = node_->FindPlacement();
   return replica && replica->host().leading() ? replica->host().clock().Time()

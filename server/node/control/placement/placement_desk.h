@@ -92,7 +92,7 @@ class PlacementDesk : public PlacementPort {
   }
   double RequestsPerSecond(NodeId node) override;
   ReplicaFindings Findings() override;
-  BackupStatus Backup() override { return backups_.status(); }
+  BackupStatus Backup() override;
 
  private:
   ControlContext* node_;

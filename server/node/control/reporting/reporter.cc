@@ -161,6 +161,7 @@ void Reporter::AddHealth(Collection& collection) {
   std::ranges::sort(health.damaged, {}, &rebalance::DamagedReplica::key);
   health.unreachable = peers_.Unreachable();
   health.late = peers_.Late();
+  health.stopping = node_->leaving;  // so that nodes that stop together know of each other
   health.disk_reads_per_s = vitals_.disk_reads_per_s();
   const Instant now = node_->control_executor().Now();
   for (const store::Disk* disk : node_->disks) {

@@ -252,6 +252,11 @@ Status Boot::Initialize(const Identity& identity, FormatLevel level,
 // The other founders learn of the cluster only once it is durable here, by joining it.
 void Boot::Found(FormatLevel level, const std::vector<rebalance::NodeRecord>& others) {
   const NodeConfig& config = node_->config;
+  if (config.backup.restore_if_new && !config.backup.location.empty() && level < kFormatLevel8) {
+    return Finish(Error(Errc::kImpossible,
+                        "restore-if-new needs a new cluster at format level 8; upgrade every "
+                        "node, and do not set format-level"));
+  }
   const ClusterId cluster{node_->control_executor().RandomWord() | 1};
   rebalance::Founding founding{cluster, config.shards, config.replicas, level, others};
   founding.nodes.insert(founding.nodes.begin(), DescribeNode(*node_, *catalogs_, NodeId{}));

@@ -1,7 +1,6 @@
 #include "server/node/control/state/backup_monitor.h"
 
 #include <algorithm>
-#include <string_view>
 #include <utility>
 
 #include "kv/base/bug.h"
@@ -10,39 +9,13 @@
 namespace decree::node {
 namespace {
 
-// Its value is the cluster's id. Earlier releases ignore the key, so it is written at every format
-// level. If it is lost, the node only looks at the location once more.
-constexpr std::string_view kRestoreWaitEndedKey = "restore_wait_ended";
-// Likewise. The node was created with restore_if_new, so it admitted no client before the wait
-// ended.
-constexpr std::string_view kCreatedWaitingKey = "restore_wait_began";
 constexpr int kIntervalsUntilStale = 3;
 // For a new leader to list the location. A store that hangs must not hide the alarm for longer.
 constexpr Duration kFirstListingTimeout = 5s;
 
 }  // namespace
 
-void BackupMonitor::Start(bool created) {
-  known_since_ = node_.control_executor().Now();
-  const std::vector<Catalog*> working = catalogs_.Working();
-  const auto lacking = [&](std::string_view key) {
-    std::vector<Catalog*> found = working;
-    std::erase_if(found, [&](Catalog* catalog) {
-      const auto saved = catalog->disk().GetMeta(key);
-      return saved && *saved == Encode(node_.cluster());
-    });
-    return found;
-  };
-  const bool created_waiting =
-      created ? node_.awaits_restore.load() : lacking(kCreatedWaitingKey) != working;
-  if (!node_.awaits_restore && !created_waiting) return;
-  const std::vector<Catalog*> unaware = lacking(kRestoreWaitEndedKey);
-  if (unaware != working && !DECREE_BUG(RESTORE_WAIT_FORGOTTEN)) node_.awaits_restore = false;
-  // A start without the flag also ends the wait. A new disk may one day be the only one.
-  if (!node_.awaits_restore) return Save(kRestoreWaitEndedKey, unaware, [](const Status&) {});
-  node_.never_admitted_clients = created_waiting;
-  if (created) Save(kCreatedWaitingKey, working, [](const Status&) {});
-}
+void BackupMonitor::Start() { known_since_ = node_.control_executor().Now(); }
 
 void BackupMonitor::SetState(BackupState state) {
   const Instant now = node_.control_executor().Now();
@@ -62,35 +35,8 @@ void BackupMonitor::OnLeadership(bool leads) {
   current_from_ = node_.control_executor().Now() + wait;
 }
 
-void BackupMonitor::EndRestoreWait(std::function<void(Status)> done) {
-  if (!node_.awaits_restore) return done({});
-  if (!node_.serving) return done(Error(Errc::kUnavailable, "this node is starting or stopping"));
-  Save(kRestoreWaitEndedKey, catalogs_.Working(),
-       [this, done = std::move(done)](const Status& saved) {
-         if (saved) node_.awaits_restore = false;
-         done(saved);
-       });
-}
-
-// One disk is enough.
-void BackupMonitor::Save(std::string_view key, const std::vector<Catalog*>& catalogs,
-                         std::function<void(Status)> done) {
-  const auto save = [key, value = Encode(node_.cluster())](Catalog& catalog) {
-    return catalog.disk().PutMeta(key, value);
-  };
-  catalogs_.WriteAll(catalogs, save, [this, done = std::move(done)](const auto& outcomes) {
-    Status result = Error(Errc::kIo, "this node has no working disk");
-    for (const auto& [catalog, saved] : outcomes) {
-      if (!result) result = saved;
-      if (saved || node_.stopping || saved.error() == Errc::kBusy) continue;
-      catalogs_.Fail(catalog->disk(), saved.error());
-    }
-    done(result);
-  });
-}
-
 // The monotonic clock also ages a backup whose time lies in the future.
-bool BackupMonitor::IsStale() const {
+bool BackupMonitor::IsStale(std::uint64_t recorded_age_ms) const {
   const BackupConfig& config = node_.config.backup;
   Executor& executor = node_.control_executor();
   if (config.location.empty() || !current_from_ || executor.Now() < *current_from_) return false;
@@ -100,15 +46,25 @@ bool BackupMonitor::IsStale() const {
   const WallMs now_ms = executor.WallNow();
   if (state_.time_ms != 0 && state_.time_ms < now_ms)
     age_ms = std::max<std::uint64_t>(age_ms, now_ms - state_.time_ms);
-  return age_ms > limit_ms;
+  return std::max(age_ms, recorded_age_ms) > limit_ms;
 }
 
-BackupStatus BackupMonitor::status() const {
-  return {node_.config.backup, state_, node_.awaits_restore, IsStale()};
+// The record outlasts the process, so a node that keeps restarting raises the alarm too.
+BackupStatus BackupMonitor::status(const rebalance::BackupScheduleRecord& schedule,
+                                   WallMs now) const {
+  const BackupConfig& own = node_.config.backup;
+  const bool recorded = !schedule.location.empty() && now > schedule.noted_ms;
+  BackupStatus status{own, state_, !own.location.empty(), node_.awaits_restore,
+                      IsStale(recorded ? now - schedule.noted_ms : 0)};
+  if (!status.scheduled_here) status.config = {schedule.location, milliseconds(schedule.every_ms)};
+  if (status.state.time_ms == 0 && status.config.location == schedule.location) {
+    status.state.time_ms = schedule.backup_time_ms;
+  }
+  return status;
 }
 
 Status BackupMonitor::CheckRestoreWait() const {
-  if (!node_.awaits_restore) return {};
+  if (!node_.awaits_restore || node_.map_version == 0) return {};
   const std::string cause = state_.error.empty() ? "" : "; last error: " + state_.error;
   return Error(Errc::kUnavailable, kAwaitsRestore + cause);
 }

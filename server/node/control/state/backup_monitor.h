@@ -1,37 +1,31 @@
-// Keeps the state of scheduled backups, decides when they are stale, and remembers in meta/ how
-// far the wait of restore_if_new has come. Worker 0 only.
+// Keeps the state of scheduled backups, and decides when they are stale. Worker 0 only.
 #pragma once
 
-#include <functional>
+#include <cstdint>
 #include <optional>
-#include <string_view>
-#include <vector>
 
+#include "rebalance/placement/store_records.h"
 #include "server/node/common/backup_state.h"
-#include "server/node/control/state/catalogs.h"
 #include "server/node/control/state/control_context.h"
 
 namespace decree::node {
 
 class BackupMonitor {
  public:
-  BackupMonitor(ControlContext& node, Catalogs& catalogs) : node_(node), catalogs_(catalogs) {}
+  explicit BackupMonitor(ControlContext& node) : node_(node) {}
 
-  void Start(bool created);  // once the node knows its cluster; `created`: in this start
+  void Start();
   void SetState(BackupState state);
   void OnLeadership(bool leads);  // of the placement group
-  void EndRestoreWait(std::function<void(Status)> done);
 
-  BackupStatus status() const;
-  Status CheckRestoreWait() const;  // kUnavailable, with the last error, while the node waits
+  // `schedule` is the placement group's, and `now` its time.
+  BackupStatus status(const rebalance::BackupScheduleRecord& schedule, WallMs now) const;
+  Status CheckRestoreWait() const;  // kUnavailable, with the last error, during a restore
 
  private:
-  bool IsStale() const;
-  void Save(std::string_view key, const std::vector<Catalog*>& catalogs,
-            std::function<void(Status)> done);
+  bool IsStale(std::uint64_t recorded_age_ms) const;
 
   ControlContext& node_;
-  Catalogs& catalogs_;
   BackupState state_;
   Instant known_since_;  // when state_.time_ms last changed, or else the start
   // On the placement leader: from when on state_ counts as the result of its own look.

@@ -21,7 +21,8 @@ void MapCache::Offer(ShardMap map) {
   if (map_ && map.version < map_->version && !DECREE_BUG(MAP_VERSION_BACKWARDS)) return;
   if (map.cluster != node_.cluster()) return;
   const bool only_shards = map_ && !rebalance::IsProvisional(*map_) && map.nodes == map_->nodes &&
-                           Encode(map.placement) == Encode(map_->placement);
+                           Encode(map.placement) == Encode(map_->placement) &&
+                           map.store == map_->store;
   map_ = std::make_shared<const ShardMap>(std::move(map));
   node_.map_version = map_->version;
   node_.local_shards.Make(static_cast<std::uint32_t>(map_->shards.size()));

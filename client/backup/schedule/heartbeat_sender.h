@@ -1,0 +1,38 @@
+// Writes the heartbeat of the location's owner while this node leads the placement group. It has a
+// thread of its own, because a backup or a restore can take hours.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <optional>
+
+#include "client/backup/location/repository.h"
+#include "client/backup/schedule/backup_host.h"
+
+namespace decree::bulk {
+
+class HeartbeatSender {
+ public:
+  HeartbeatSender(BackupHost& host, const ScheduleOptions& options)
+      : host_(host), options_(options) {}
+
+  // A cluster that awaits a restore sends none until this call: it must first wait for the owner.
+  // Any thread.
+  void OnClaimed() { claimed_ = true; }
+  void SendIfDue();  // blocks
+  // Lets a successor begin at once. Call it after the last SendIfDue.
+  Status Release() const;
+
+ private:
+  using Clock = std::chrono::steady_clock;
+
+  Status Send(std::chrono::milliseconds period);
+
+  BackupHost& host_;
+  const ScheduleOptions& options_;
+  std::atomic<bool> claimed_{false};
+  std::optional<Repository> repository_;  // kept while it works, with its connections
+  Clock::time_point due_ = Clock::time_point::min();
+};
+
+}  // namespace decree::bulk

@@ -1,0 +1,126 @@
+// The routes of restores and scheduled backups: the schema Store of openapi.yaml.
+#include <algorithm>
+#include <utility>
+
+#include "kv/base/base64.h"
+#include "kv/base/hex.h"
+#include "server/node/admin/admin_impl.h"
+
+namespace decree::node {
+namespace {
+
+namespace json = boost::json;
+using Impl = AdminService::Impl;
+
+// Absent fields have their defaults. A field of another type is remembered in `status`.
+class BodyReader {
+ public:
+  explicit BodyReader(const AdminCall& call) : fields_(*call.Json()) {}
+
+  template <class T>
+  T Get(std::string_view name) {
+    const json::value* field = fields_.if_contains(name);
+    if (field == nullptr) return T();
+    const auto value = json::try_value_to<T>(*field);
+    if (!value) Reject(name);
+    return value ? *value : T();
+  }
+  // A text that `parse` decodes.
+  template <class T>
+  T Parse(std::string_view name, std::optional<T> (*parse)(std::string_view)) {
+    const auto text = Get<std::string>(name);
+    const std::optional<T> value = text.empty() ? T() : parse(text);
+    if (!value) Reject(name);
+    return value.value_or(T());
+  }
+  const Status& status() const { return status_; }
+
+ private:
+  void Reject(std::string_view name) {
+    status_ = Error(Errc::kInvalidArgument, "'" + std::string(name) + "' has an invalid value");
+  }
+
+  const json::object fields_;
+  Status status_;
+};
+
+json::value ScheduleJson(const rebalance::BackupScheduleRecord& schedule) {
+  if (schedule.location.empty()) return nullptr;
+  return {{"location", schedule.location},
+          {"every_ms", schedule.every_ms},
+          {"time", schedule.backup_time_ms},
+          {"content", ToHex64(schedule.content)}};
+}
+
+}  // namespace
+
+json::object RestoreJson(const rebalance::StoreRecord& store) {
+  return {{"state", kRestorePhaseNames.at(static_cast<std::size_t>(store.status.restore))},
+          {"attempt", store.attempt},
+          {"backup", store.backup},
+          {"automatic", store.automatic}};
+}
+
+// Under "tokens", which only the role admin may read, the settings include their hashes.
+void Impl::GetStore(AdminCall&& call) {
+  const rebalance::PlacementState& state = *port.state();
+  const StoreStatus& status = state.store().status;
+  const bool with_tokens = call.target.collection == "tokens";
+  call.done(AdminOk({{"id", ToHex64(status.id != 0 ? status.id : state.cluster().value)},
+                     {"generation", status.generation},
+                     {"restore", RestoreJson(state.store())},
+                     {"schedule", ScheduleJson(state.backup_schedule())},
+                     {"settings", ToBase64(state.SaveSettings(with_tokens))}}));
+}
+
+void Impl::ChangeStore(AdminCall&& call) {
+  if (port.state()->format_level() < kFormatLevel8) {
+    return call.Fail({Errc::kImpossible,
+                      "this needs format level 8; upgrade every node, and finalize the upgrade"});
+  }
+  BodyReader body(call);
+  rebalance::PlacementChange change;
+  if (call.target.action == "begin-restore") {
+    change = rebalance::BeginRestore{body.Get<std::uint64_t>("after"),
+                                     body.Get<std::string>("backup"), body.Get<bool>("automatic")};
+  } else if (call.target.action == "end-restore") {
+    change =
+        rebalance::EndRestore{body.Get<std::uint64_t>("attempt"), body.Get<bool>("complete"),
+                              body.Parse("id", ParseHex64), body.Get<std::uint64_t>("generation"),
+                              body.Parse("settings", FromBase64)};
+  } else {
+    change = rebalance::SetBackupSchedule{
+        body.Get<std::string>("location"), body.Get<std::uint64_t>("every_ms"),
+        body.Get<std::uint64_t>("time"), body.Parse("content", ParseHex64)};
+  }
+  if (!body.status()) return call.Fail(body.status().error());
+  const bool schedules = std::holds_alternative<rebalance::SetBackupSchedule>(change);
+  const Instant deadline = port.executor().Now() + call.patience;
+  port.Propose(std::move(change), [this, call = std::move(call), schedules,
+                                   deadline](const CommandResult& result) mutable {
+    if (result.code != Errc::kOk) return call.FailAfter(result, /*repeatable=*/schedules);
+    const std::uint64_t version = schedules || !port.state() ? 0 : port.state()->version();
+    AwaitMap(std::move(call), version, deadline, AdminOk({{"attempt", result.version}}));
+  });
+}
+
+// Whoever is told that a restore has begun or ended expects every node to refuse or admit clients,
+// and to know the restored tokens. They come with the map, in the answer to a node's report.
+void Impl::AwaitMap(AdminCall&& call, std::uint64_t version, Instant deadline,
+                    AdminResponse answer) {
+  const auto lags = [&](const auto& heard) {
+    return heard.first != port.self() && leader.Alive(heard.first) &&
+           heard.second.report.map_version < version;
+  };
+  const Instant now = port.executor().Now();
+  const bool waits = version != 0 && leader.running() && port.state() &&
+                     port.state()->Members().size() > 1 &&
+                     (leader.AwaitsFirstReports() || std::ranges::any_of(leader.heard(), lags));
+  if (!waits || now + kReportPoll >= deadline) return call.done(std::move(answer));
+  port.executor().RunAt(now + kReportPoll, [this, call = std::move(call), version, deadline,
+                                            answer = std::move(answer)]() mutable {
+    AwaitMap(std::move(call), version, deadline, std::move(answer));
+  });
+}
+
+}  // namespace decree::node
