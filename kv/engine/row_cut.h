@@ -38,7 +38,7 @@ struct RowCutOptions {
   std::vector<std::string> metadata;  // rows that are restored with them
   CutMemory memory = std::make_shared<std::atomic<std::size_t>>(0);
   std::shared_ptr<const void> pin;  // held for as long as the cut exists
-  std::string source_state = {};    // the caller's description of the cut's moment
+  std::string source_state;         // the caller's description of the cut's moment
   // Of `memory`. One more batch may follow, so it is half of what an undo file may hold.
   std::size_t memory_limit = std::size_t{16} << 20;
 };

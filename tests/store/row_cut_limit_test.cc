@@ -54,7 +54,7 @@ class RowCutLimitTest : public testing::Test {
   struct Taken {
     std::shared_ptr<RowCut> cut;
     std::string rows;
-    std::optional<CutFiles> files = {};
+    std::optional<CutFiles> files;
     bool asked = false;
   };
 

@@ -53,7 +53,7 @@ TEST_F(RowCutTest, ThereIsNoFileUnlessOneOfItsRowsWasWritten) {
 TEST_F(RowCutTest, MetadataAloneIsRestored) {
   const auto cut = rows_->TakeCut({"d", {"m"}});
   ASSERT_TRUE(rows_->Write({{"m", "2"}}));
-  std::string undo = UndoFileOf(*cut, *rows_).value();
+  const std::string undo = UndoFileOf(*cut, *rows_).value();
   EXPECT_EQ(Dump(*Undo(rows_->View(), undo).value()), "d1=a d2=b d3=c m=1");
 }
 

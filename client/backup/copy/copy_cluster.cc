@@ -36,6 +36,7 @@ class CopyAttempts {
     state_.map = *map;
     if (shards == state_.shards) return {};
     std::vector<BackupRange> ranges;
+    ranges.reserve(shards.size());
     for (const ShardAtDepth shard : shards) ranges.push_back({shard.id.value, shard.depth});
     if (Status begun = sink_.Begin(map->cluster, ranges); !begun) return begun;
     state_.shards = shards;
@@ -112,7 +113,7 @@ Result<CopyReport> CopyCluster(const CopyRequest& request, BackupSink& sink,
   int failed_cuts = 0;
   int failed_sources = 0;
   while (true) {
-    if (Status prepared = attempts.Prepare(); !prepared) return prepared.error();
+    if (const Status prepared = attempts.Prepare(); !prepared) return prepared.error();
     CopyResult<CopyReport> copied = attempts.Run(one_instant);
     if (copied) return *std::move(copied);
     if (Interrupted()) return GivenUp();

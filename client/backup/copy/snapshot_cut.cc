@@ -41,7 +41,7 @@ SnapshotCut::~SnapshotCut() {
 
 CopyResult<> SnapshotCut::Open() {
   using enum CopyFailure::Cause;
-  if (Status left = AvoidDamagedReplicas(); !left)
+  if (const Status left = AvoidDamagedReplicas(); !left)
     return CopyFailed(kShardUnavailable, left.error());
   FrozenFiles::ProbeSources(calls_, state_.map, state_.wanted.front() != NodeId{}, state_.failed);
   const auto snapshot = TakeSnapshot();
@@ -88,7 +88,8 @@ CopyResult<std::shared_ptr<const ReadSnapshotId>> SnapshotCut::TakeSnapshot() {
       return CopyFailed(state_.paused.count() > 0 ? kCutFailed : kShardUnavailable, error);
     }
     if (taken.code == Errc::kUnavailable) {
-      if (Status any = CheckAnyUndamaged(); !any) return CopyFailed(kShardUnavailable, any.error());
+      if (const Status any = CheckAnyUndamaged(); !any)
+        return CopyFailed(kShardUnavailable, any.error());
     }
     std::this_thread::sleep_for(kTakePause);
   }

@@ -56,14 +56,14 @@ class CheckpointWithState final : public store::SnapshotSource {
 // The checkpoint holds at least what is applied now. That of a cut may have been made already, and
 // holds at least what was applied at the cut.
 void OpenWithState(ReplicaHost& host, TransferSender::Done done,
-                   std::shared_ptr<store::RowCut> cut = nullptr) {
+                   const std::shared_ptr<store::RowCut>& cut = nullptr) {
   const AppliedState now{host.context().facts().applied, host.context().facts().keys};
   const std::string state = cut ? cut->source_state() : Encode(now);
   auto add_state = [state, done = std::move(done)](const Result<TransferSender::Files>& files) {
     if (!files) return done(files.error());
     done(TransferSender::Files(std::make_shared<CheckpointWithState>(*files, state)));
   };
-  host.sender().Open(ReplicaId{}, std::move(add_state), std::move(cut));
+  host.sender().Open(ReplicaId{}, std::move(add_state), cut);
 }
 
 }  // namespace
@@ -159,7 +159,8 @@ void BackupServer::AddCut(const ReplicaHost& host, std::shared_ptr<store::RowCut
 // Not throttled, because a cut takes more memory the longer it waits.
 void BackupServer::OpenCut(ReplicaHost& host, std::uint64_t id, RpcReply reply) {
   CheckpointServer::Checkpoint* checkpoint = checkpoints_.Use(id);
-  std::shared_ptr<store::RowCut> cut = checkpoint != nullptr ? std::move(checkpoint->cut) : nullptr;
+  const std::shared_ptr<store::RowCut> cut =
+      checkpoint != nullptr ? std::move(checkpoint->cut) : nullptr;
   if (!cut || !host.rows().HasCut(*cut)) return reply(CutGone());
   auto done = [this, id, reply = std::move(reply)](const Result<TransferSender::Files>& files) {
     if (!files) return reply(RefusalOf(files.error()));
@@ -168,7 +169,7 @@ void BackupServer::OpenCut(ReplicaHost& host, std::uint64_t id, RpcReply reply) 
     opened->files = *files;
     reply(ResponseOf(id, files->get()));
   };
-  OpenWithState(host, std::move(done), std::move(cut));
+  OpenWithState(host, std::move(done), cut);
 }
 
 void BackupServer::Read(const BackupRead& read, RpcReply reply) {

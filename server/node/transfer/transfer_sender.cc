@@ -32,7 +32,7 @@ Error TransferSourceClosing() { return Error(Errc::kUnavailable, "the replica is
 }  // namespace
 
 // The log is pinned first: the checkpoint will hold at least what is applied now.
-void TransferSender::Open(ReplicaId reader, Done done, std::shared_ptr<store::RowCut> cut) {
+void TransferSender::Open(ReplicaId reader, Done done, const std::shared_ptr<store::RowCut>& cut) {
   if (context_.closed()) return done(TransferSourceClosing());
   const bool voter = replica_.config().IsVoter(reader);
   const std::uint64_t pin = reader ? pins_.Begin(reader, context_.facts().applied, voter) : 0;

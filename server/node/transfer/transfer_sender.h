@@ -50,7 +50,7 @@ class TransferSender {
   // Creates a checkpoint and pins the log above it until `reader` has caught up. Reader 0 is not a
   // member and pins nothing. Calls `done` once, with kUnavailable if the host closes first.
   // With a `cut`, the files hold the rows as of that.
-  void Open(ReplicaId reader, Done done, std::shared_ptr<store::RowCut> cut = nullptr);
+  void Open(ReplicaId reader, Done done, const std::shared_ptr<store::RowCut>& cut = nullptr);
   // A responsive follower that is nearly caught up, if this replica leads. None for a reader on
   // this node, where the files already are.
   std::optional<FitSource> FindSource(ReplicaId reader, ReplicaId avoid) const;
