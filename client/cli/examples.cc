@@ -33,6 +33,7 @@ constexpr const char* kCommandExamples[] = {
     "decree backup s3://acme/decree",
     "decree backup verify backups/monday",
     "decree backup verify s3://acme/decree --at 2027-01-04T10:15:00Z",
+    "decree backups init s3://acme/decree",
     "decree backups list s3://acme/decree",
     "decree backups fetch s3://acme/decree backups/latest",
     "decree backups prune file:///mnt/backups/decree --keep 30d",

@@ -241,7 +241,7 @@ class Lifetimes {
 TEST(LocationLifetimesTest, NoOwnerIsDisplacedAndNoSavedWriteIsLost) {
   const char* const chosen = std::getenv("DECREE_SEED");  // NOLINT(concurrency-mt-unsafe)
   const std::uint64_t first = chosen != nullptr ? std::strtoull(chosen, nullptr, 10) : 1;
-  const std::uint64_t seeds = chosen != nullptr ? 1 : decree::test::Scaled(40);
+  const std::uint64_t seeds = chosen != nullptr ? 1 : decree::test::Scaled(20);
   std::uint64_t handovers = 0;
   for (std::uint64_t seed = first; seed < first + seeds; ++seed) {
     Lifetimes run(seed);

@@ -42,7 +42,7 @@ def test_json_has_the_documented_fields(cluster):
                 "upgrade finalize": [], "add": ["n", "1"], "touch": ["n", "--ttl", "1h"],
                 "scan --count": [], "del --prefix": ["n"], "node list": [],
                 "backups list": [location], "backups fetch": [location, cluster.path("fetched")],
-                "backups prune": [location, "--keep", "1d"]}
+                "backups prune": [location, "--keep", "1d"], "backups init": [location]}
     documented = _documented()
     expect(set(documented) == {*commands, "watch", "dev"}, f"{documented}")
     for command, arguments in commands.items():

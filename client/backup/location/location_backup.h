@@ -13,8 +13,8 @@
 namespace decree::bulk {
 
 struct LocationBackupRequest {
-  bool full = false;       // build on no earlier backup
-  bool take_over = false;  // another cluster may own the location
+  bool full = false;                                    // build on no earlier backup
+  bool take_over = false;                               // another cluster may own the location
   std::chrono::milliseconds timeout = kDefaultTimeout;  // of reading the shard map
   ProgressSink progress = IgnoreProgress;
   // Called once with the bytes that were stored, also if the backup fails.
@@ -34,7 +34,7 @@ struct LocationBackupReport : CopyReport {
   std::uint64_t bytes_uploaded = 0;
   // If there was damage, all backups that are no longer intact, the newest first. Every later prune
   // names them too, until they expire.
-  std::vector<BackupId> lost = {};
+  std::vector<BackupId> lost;
 };
 
 // `calls` and `db` must reach the same cluster. kImpossible: a clock is wrong. The other errors are
