@@ -166,7 +166,7 @@ def disk(subject: Subject) -> Iterator[Figure]:
             time.sleep(0.05)
         running.result()
         store_mib = _allocated_mib(cluster.entry.data)
-    peak_mib = max(map(sum, samples))
+    peak_mib = max(download + node for download, node in samples)
     two_shards_mib = 2 * backup["bytes_uploaded"] / backup["shards"] / 2**20
     yield Figure("restored store: MiB", store_mib)
     yield Figure("peak download of a restore: MiB", max(download for download, _ in samples))
