@@ -78,6 +78,12 @@ def test_backups_are_incremental_and_each_can_be_chosen(cluster):
     expect(not os.path.exists(cluster.path("location")), "a read has created the location")
     records = records_in(1000, 2000)
     filled_cluster(cluster, records)
+    # A shard's second flush rewrites its first table. That must precede the measured backups.
+    take_backup(cluster, cluster.path("first flush"))
+    _put(node, "later", "0")
+    _run(cluster, "del", "later", node=node)
+    take_backup(cluster, cluster.path("second flush"))
+    _run(cluster, "compact", node=node)
     made = [take_backup(cluster, url), take_backup(cluster, url)]
     _put(node, "later", "1")
     made += [take_backup(cluster, url), take_backup(cluster, url, "--full")]
