@@ -60,7 +60,11 @@ CommandResult PlacementState::RestoreSettings(const std::string& encoded, const 
   if (!saved || saved->format != kSavedSettingsFormat) {
     return Refuse(Errc::kImpossible, "the backup's settings are in an unknown format");
   }
-  const ChangeLevel5Settings own = ChangedSettings(settings_);
+  ChangeLevel5Settings own = ChangedSettings(settings_);
+  // The default may have been asked for too, so a backup never lowers the number of copies.
+  if (saved->settings.others.others.replicas < settings_.replicas) {
+    own.others.others.replicas = settings_.replicas;
+  }
   if (CommandResult taken = On(saved->settings, now); taken.code != Errc::kOk) return taken;
   const CommandResult kept = On(own, now);
   DECREE_CHECK(kept.code == Errc::kOk);

@@ -99,6 +99,13 @@ int decree_restore_with_options(decree_t* db, const char* directory,
   });
 }
 
+int decree_init_backups(const char* url, decree_error_t** error) {
+  return Guard(Effect::kNone, error, [url]() -> Status {
+    if (url == nullptr) return NullArgument("url");
+    return Node::InitBackups(url);
+  });
+}
+
 int decree_abandon_restore(decree_t* db, decree_error_t** error) {
   return WithNode(db, Effect::kWrite, error, [](Node& node) { return node.AbandonRestore(); });
 }

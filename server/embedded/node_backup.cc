@@ -11,6 +11,7 @@
 #include "client/backup/copy/backup.h"
 #include "client/backup/copy/shard_gaps.h"
 #include "client/backup/location/location_backup.h"
+#include "client/backup/location/owner.h"
 #include "client/backup/restore/location_source.h"
 #include "client/backup/restore/prefix_restore.h"
 #include "client/backup/restore/restore_attempt.h"
@@ -124,6 +125,9 @@ Status BackUpNode(const std::shared_ptr<NodeGate>& gate, const std::string& targ
     LocalNodeCaller calls(*gate);
     const Result<bulk::ClusterStore> store = bulk::ReadClusterStore(db, kBulkTimeout);
     if (!store) return store.error();
+    if (!StoreStatus{.restore = store->restore.phase}.admits_clients()) {
+      return Error(Errc::kUnavailable, "cannot back up the store while a restore is unfinished");
+    }
     if (!location) {
       const bulk::BackupRequest request{
           .options = {.directory = target, .full = options.full, .store = store->metadata},
@@ -162,6 +166,13 @@ Result<RestoreSummary> RestoreNode(const std::shared_ptr<NodeGate>& gate, const 
     return opened ? RestoreBackup(**opened, options, store->restore, db) : opened.error();
   };
   return RunUnlessNodeFails<RestoreSummary>(gate, restore, /*restorer=*/!options.prefix);
+}
+
+Status CreateBackupLocation(const std::string& url) {
+  const Result<objects::Location> location = objects::Location::Parse(url);
+  if (!location) return location.error();
+  const auto repository = bulk::Repository::Open(*location, objects::Access::kCreate);
+  return repository ? bulk::CreateLocation(*repository) : repository.error();
 }
 
 Status AbandonRestoreOfNode(const std::shared_ptr<NodeGate>& gate) {

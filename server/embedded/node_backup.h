@@ -16,6 +16,7 @@ Status BackUpNode(const std::shared_ptr<NodeGate>& gate, const std::string& targ
 Result<RestoreSummary> RestoreNode(const std::shared_ptr<NodeGate>& gate, const std::string& source,
                                    const RestoreOptions& options, NodeId node,
                                    const std::vector<std::string>& data_directories);
+Status CreateBackupLocation(const std::string& url);
 Status AbandonRestoreOfNode(const std::shared_ptr<NodeGate>& gate);
 
 }  // namespace decree

@@ -173,6 +173,8 @@ Result<RestoreSummary> Node::RestoreAndReport(const std::string& directory,
   return RestoreNode(impl_->gate, directory, options, NodeId{impl_->id}, impl_->dirs);
 }
 
+Status Node::InitBackups(const std::string& url) { return CreateBackupLocation(url); }
+
 Status Node::AbandonRestore() { return AbandonRestoreOfNode(impl_->gate); }
 
 std::uint32_t Node::id() const { return impl_->id; }

@@ -76,6 +76,23 @@ TEST_F(ConsistentReadTest, ASnapshotFollowsOnlyRepeatedChanges) {
   EXPECT_EQ(StepsOf({}), "read confirm read confirm read confirm take view release");
 }
 
+TEST_F(ConsistentReadTest, AConfirmationOfSeveralRequestsEndsWithinTheTimeoutOfItsScan) {
+  const Instant began = executor_.Now();
+  courier_.delay = 450ms;
+  courier_.on_call = [&](const SeenCall& call) {
+    auto result = Decode<ScanShardsResult>(Answer(call.request)).value();
+    for (std::size_t i = 0; i < last_.extras->stamps->confirm.size(); ++i) {
+      const bool is_due = call.at >= began + (2 + last_.shards[i].shard.value) * 450ms;
+      if (!is_due) result.pages[i].code = Errc::kBusy;  // so each request confirms one shard
+    }
+    return RpcResponse{.served_by = call.node, .body = Encode(result)};
+  };
+  const auto scan = Start(ToOperation({}, 2s));
+  executor_.RunFor(2100ms);
+  EXPECT_TRUE(scan->has_value() && (*scan)->code != Errc::kOk);
+  EXPECT_TRUE(steps_.starts_with("read confirm confirm")) << steps_;
+}
+
 TEST_F(ConsistentReadTest, NodesOfThePreviousReleaseAreAskedForNoStamp) {
   level_ = kOldestLevel;
   EXPECT_EQ(StepsOf({}), "read take view release");

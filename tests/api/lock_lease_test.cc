@@ -16,6 +16,11 @@ TEST(LockLeaseTest, LeavesRoomForTheMarginAndForDrift) {
   }
 }
 
+TEST(LockLeaseTest, TheLongestTtlDoesNotOverflow) {
+  constexpr std::chrono::milliseconds kTtl{9'000'000'000'000'000'000};
+  EXPECT_EQ(LockLease::Validity(kTtl, 0s).count(), 7'560'000'000'000'000'000);
+}
+
 TEST(LockLeaseTest, ARenewalCountsFromItsRequest) {
   LockLease lease(9s, 0s, kAcquired);
   EXPECT_EQ(lease.next_renewal(), kAcquired + 3s);

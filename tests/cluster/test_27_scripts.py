@@ -42,11 +42,15 @@ def test_json_has_the_documented_fields(cluster):
                 "upgrade finalize": [], "add": ["n", "1"], "touch": ["n", "--ttl", "1h"],
                 "scan --count": [], "del --prefix": ["n"], "node list": [],
                 "backups list": [location], "backups fetch": [location, cluster.path("fetched")],
-                "backups prune": [location, "--keep", "1d"], "backups init": [location]}
+                "backups prune": [location, "--keep", "1d"], "backups init": [location],
+                "restore --abandon": []}
     documented = _documented()
     expect(set(documented) == {*commands, "watch", "dev"}, f"{documented}")
     for command, arguments in commands.items():
-        node = restored if command == "restore" else cluster.nodes[0]
+        node = restored if command.startswith("restore") else cluster.nodes[0]
+        if command == "restore --abandon":
+            after = node.get_json("/v1/admin/store")["restore"]["attempt"]
+            node.call("POST", "/v1/admin/store:begin-restore", json.dumps({"after": after}))
         done = cluster.cli("-o", "json", *command.split(), *arguments, node=node)
         expect(done.returncode == 0, f"{command}: {done}")
         answer = json.loads(done.stdout)

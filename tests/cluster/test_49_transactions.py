@@ -129,7 +129,9 @@ def _backup_as(cluster, role, name, *flags):
     done = cluster.cli("-o", "json", "backup", cluster.path(name), *flags)
     expect(done.returncode == 0, f"{done}")
     told = json.loads(done.stdout)
-    return told["whole_transactions"], told["transactions_paused_ms"] > 0, b"warning" in done.stderr
+    warnings = [line for line in done.stderr.splitlines() if b"warning" in line]
+    expect(len(warnings) == 1 and b"lacks the tokens" in warnings[0], f"{done}")
+    return told["whole_transactions"], told["transactions_paused_ms"] > 0
 
 
 def test_a_backup_of_one_instant_needs_only_the_role_read(cluster):
@@ -137,7 +139,7 @@ def test_a_backup_of_one_instant_needs_only_the_role_read(cluster):
     for role in ("reader", "writer"):
         for flags in ([], ["--partial"]):
             told = _backup_as(cluster, role, f"snapshot-{role}{''.join(flags)}", *flags)
-            expect(told == (True, False, False), f"the {role} takes a snapshot: {flags} {told}")
+            expect(told == (True, False), f"the {role} takes a snapshot: {flags} {told}")
 
 
 def test_a_frozen_shard_outlives_the_move_of_its_replica(cluster):

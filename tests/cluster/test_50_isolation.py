@@ -98,7 +98,7 @@ def test_a_backup_holds_what_was_there_at_its_cut(cluster):
         expect(json.loads(backup.result().stdout)["whole_transactions"], f"{backup.result()}")
         if any(directory.glob("*/UNDO")):
             break
-    expect("\nformat 2\n" in (directory / "MANIFEST").read_text(), "no shard has an undo file")
+    expect(any(directory.glob("*/UNDO")), "no shard has an undo file")
     node.kill()
     restored = cluster.first(2)
     done = cluster.cli("restore", str(directory))

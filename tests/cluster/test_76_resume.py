@@ -40,7 +40,7 @@ OPTIONS = {
         "--take-over": None,  # only for a location, whose backups are not resumed
         "--partial": None},  # each run copies all shards again
     "restore": {
-        "--resume": None, "--scratch": None, "--dry-run": None,
+        "--resume": None, "--scratch": None, "--dry-run": None, "--abandon": None,
         # A restore saves no state. Its hint repeats these: see test_88_locations.py.
         "--at": None, "--prefix": None, "--hex": None, "--overwrite": None,
         "--accept-loss": None, "--partial": None},  # a run that needs it is refused without it

@@ -166,7 +166,7 @@ def test_a_store_is_rebuilt_on_a_volume_of_its_old_size(cluster):
         node = cluster.first(16, *flags)
         need = re.compile(rb"needs \d+ MiB of scratch space for the download and 5\d MiB for the")
         await_answer(node, "the node says what it needs", lambda answer: need.search(answer.body))
-        node.kill()
+        expect(node.terminate() == 0, node.log())  # which releases the location
     with small_disks(cluster, "120m"):
         node = cluster.first(16, *flags)
         await_answer(node, "the node is ready", lambda answer: answer.status == 200)

@@ -49,8 +49,8 @@ def test_a_request_names_the_file_that_took_its_disk_out_of_service(cluster):
     _expect_named(node, current)
     done = cluster.cli("--timeout", "1s", "check")  # the placement group was on that disk too
     expect(done.returncode != 0 and str(current).encode() in done.stderr, f"{done}")
-    done = cluster.cli("backup", cluster.path("backup"), seconds=100)
-    expect(done.returncode == 1 and str(current).encode() in done.stderr, f"{done}")
+    done = cluster.cli("--timeout", "1s", "backup", cluster.path("backup"))  # for the settings
+    expect(done.returncode == 5 and str(current).encode() in done.stderr, f"{done}")
 
 
 def test_the_target_of_a_move_does_not_hide_the_damage(cluster):

@@ -150,7 +150,7 @@ TEST_F(ApplicationTest, TheStatusHasTheLastScheduledBackup) {
   EXPECT_FALSE(node_->GetStatus().value().backup);
   const auto started = std::chrono::system_clock::now();
   const std::string location = "file://" + dir_.Sub("backups");
-  const auto node = Open("second", {.backup_to = location, .restore_if_new = true});
+  const auto node = Open("second", {.backup_to = location});
   ClusterStatus status;
   do {
     status = node->GetStatus().value();

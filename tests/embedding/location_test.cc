@@ -126,6 +126,7 @@ TEST_F(LocationTest, RefusesRemoteTargetsAndOptionsThatDoNotFit) {
 TEST_F(LocationTest, ANewStoreReturnsFromTheScheduledBackupsOfAStoppedOne) {
   const NodeOptions options{
       .backup_to = url_, .backup_every = std::chrono::milliseconds(1), .restore_if_new = true};
+  ASSERT_TRUE(Node::InitBackups(url_));
   Contents expected;
   for (const std::string name : {"first", "second", "third"}) {
     const auto node = Open(name, options).value();
@@ -135,6 +136,44 @@ TEST_F(LocationTest, ANewStoreReturnsFromTheScheduledBackupsOfAStoppedOne) {
     node->Stop(std::chrono::milliseconds(0));
   }
   EXPECT_EQ(ContentsOf(*Open("first", options).value()), (Contents{{"first", "1"}}));
+}
+
+TEST_F(LocationTest, AShortLivedProgramWithoutADiskKeepsItsWrites) {
+  const NodeOptions options{.backup_to = url_, .restore_if_new = true};
+  EXPECT_EQ(Open("0", options).error(), Errc::kNotFound) << "the location was never created";
+  ASSERT_EQ(decree_init_backups(url_.c_str(), nullptr), DECREE_OK);
+  Contents expected;
+  for (const std::string run : {"0", "1", "2"}) {
+    const auto node = Open(run, options).value();
+    EXPECT_EQ(ContentsOf(*node), expected);
+    Put(*node, run, expected[run] = "1");
+  }
+}
+
+TEST_F(LocationTest, AStopReportsThatItsLastBackupFailed) {
+  const auto node = Open("first", {.backup_to = url_ + "/unmounted/decree"}).value();
+  Put(*node, "a", "1");
+  EXPECT_EQ(node->StopAndReport({}).error(), Errc::kUnavailable);
+  EXPECT_EQ(ContentsOf(*Open("first").value()), (Contents{{"a", "1"}}));
+}
+
+TEST_F(LocationTest, TheProgramsOwnCallsAreRefusedWhileARestoreIsUnfinished) {
+  {
+    const auto node = Open("first").value();
+    Put(*node, "a", "1");
+    const auto begun =
+        node->client().Admin("POST", "/v1/admin/store:begin-restore", "{}", kTimeout);
+    ASSERT_EQ(begun.value().status, 200U);
+  }
+  const auto node = Open("first").value();
+  const Client db = node->client();
+  EXPECT_EQ(db.Get("a").error(), Errc::kUnavailable);
+  EXPECT_EQ(db.Put("a", "2").error(), Errc::kUnavailable);
+  EXPECT_EQ(db.Count().error(), Errc::kUnavailable);
+  EXPECT_EQ(node->Backup(url_).error(), Errc::kUnavailable);
+  ASSERT_TRUE(node->AbandonRestore());
+  EXPECT_EQ(ContentsOf(*node), (Contents{{"a", "1"}}));
+  EXPECT_EQ(node->AbandonRestore().error(), Errc::kPreconditionFailed);
 }
 
 TEST_F(LocationTest, OpenFailsUnlessTheStoreCanBeRestored) {
@@ -210,6 +249,15 @@ TEST_F(CLocationTest, RestoresToATimeAndByPrefix) {
   EXPECT_EQ(decree_backup_with_flags(copy.get(), url, DECREE_TAKE_OVER, nullptr), DECREE_OK);
   const std::string backup_to = "backup_to=" + url_;
   EXPECT_EQ(Get(OpenStore("new", {backup_to.c_str(), "restore_if_new=true"}), "p/2"), "2");
+}
+
+TEST_F(CLocationTest, ReportsTheLastBackupAndThatNoRestoreIsUnfinished) {
+  const std::string backup_to = "backup_to=" + url_ + "/unmounted/decree";
+  Store db = OpenStore("first", {backup_to.c_str()});
+  Set(db, "a", "1");
+  EXPECT_EQ(decree_abandon_restore(db.get(), nullptr), DECREE_PRECONDITION_FAILED);
+  EXPECT_EQ(decree_close_and_report(db.release(), nullptr), DECREE_UNAVAILABLE);
+  EXPECT_EQ(decree_close_and_report(nullptr, nullptr), DECREE_OK);
 }
 
 TEST_F(CLocationTest, RefusesInvalidArguments) {

@@ -71,6 +71,12 @@ TEST_F(PlacementStoreTest, ABackupBringsSettingsAndTokensButThoseOfTheNewCluster
   EXPECT_EQ(Reopened().Tokens().tokens, (std::vector{Token("app", 1), Token("ops", 3)}));
 }
 
+TEST_F(PlacementStoreTest, ABackupNeverLowersTheNumberOfCopies) {
+  const std::string settings = TestCluster(1, /*replicas=*/1).state.SaveSettings(true);
+  EXPECT_EQ(Do(EndRestore{Begin(), true, 55, 1, settings}).code, Errc::kOk);
+  EXPECT_EQ(state.settings().replicas, 3U);
+}
+
 TEST_F(PlacementStoreTest, SettingsInAnUnknownFormatLeaveTheRestoreUnfinished) {
   std::string settings = state.SaveSettings(true);
   ++settings[0];

@@ -93,6 +93,9 @@ Result<RestoreReport> AttemptRestore(RestoreRequest request, const AttemptOption
         db, "POST", "store:begin-restore",
         {{"after", options.seen.attempt}, {"backup", backup.id}, {"automatic", options.automatic}},
         request.timeout);
+    if (!begun && begun.error() == Errc::kConflict) {
+      return Error(Errc::kPreconditionFailed, "cannot restore: " + begun.error().detail());
+    }
     if (!begun) return begun.error();
     attempt = NumberField<std::uint64_t>(*begun, "attempt");
     backend->SetAttempt(attempt);

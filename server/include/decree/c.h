@@ -227,6 +227,8 @@ int decree_restore_at(decree_t* db, const char* url, int64_t unix_ms, uint32_t f
 int decree_restore_with_options(decree_t* db, const char* directory,
                                 const decree_restore_options_t* options,
                                 decree_restore_summary_t* summary, decree_error_t** error);
+// Creates a backup location, so that `restore_if_new` may start an empty store there.
+int decree_init_backups(const char* url, decree_error_t** error);
 // Ends an unfinished restore, after which the store serves what it holds.
 int decree_abandon_restore(decree_t* db, decree_error_t** error);
 // Stops an embedded store and frees `db`. No other call on `db` may be running.

@@ -170,6 +170,9 @@ class Node {
   void Stop(std::chrono::milliseconds grace);
   // The same, but returns the error of that last backup. The store is closed in any case.
   Status StopAndReport(std::chrono::milliseconds grace);
+  // Creates a backup location, as `decree backups init` does, so that `restore_if_new` may start an
+  // empty store there. Do not call it before every Open: a wrong URL would then go unnoticed.
+  static Status InitBackups(const std::string& url);
   // Ends an unfinished restore, after which the store serves what it holds.
   Status AbandonRestore();
 

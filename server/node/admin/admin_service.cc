@@ -233,8 +233,8 @@ AdminView Impl::View() const {
 void Impl::GetCluster(AdminCall&& call) {
   json::object cluster = ClusterJson(View());
   cluster["format_level"] = port.state()->format_level();
-  cluster["restore"] = RestoreJson(port.state()->store());
   cluster["upgrade_due"] = upgrader.UpgradeIsDue();
+  cluster["restore"] = RestoreJson(port.state()->store());
   call.done(AdminOk(cluster));
 }
 void Impl::GetNodes(AdminCall&& call) { call.done(AdminOk(NodesJson(View()))); }

@@ -2,7 +2,8 @@
 import collections
 import enum
 
-from stress_lib import damage, faults, imports, locations, operations, resources, salvage, writes
+from stress_lib import (damage, faults, imports, locations, operations, redeploys, resources,
+                        salvage, writes)
 
 # feature    A life enables a random subset of the features. None is always enabled.
 # kind       Where a plan puts it.
@@ -59,6 +60,7 @@ STEPS = {
     "restore": Step("restores", Kind.MEMBERSHIP, 1, operations.draw_restore, operations.restore),
     "location_restore": Step("locations", Kind.MEMBERSHIP, 1, operations.draw_restore,
                              locations.restore),
+    "redeploy": Step("locations", Kind.MEMBERSHIP, 1, redeploys.draw_redeploy, redeploys.redeploy),
     "join": Step("joins", Kind.MEMBERSHIP, 2, operations.draw_join, operations.join),
     "drain": Step("drains", Kind.MEMBERSHIP, 2, operations.draw_drain, operations.drain),
     "space": Step("space", Kind.MEMBERSHIP, 3, resources.draw_space, resources.space),
