@@ -1207,9 +1207,16 @@ components:
       name: Decree-Cluster
       in: header
       schema: {type: string}
-      description: The expected cluster ID. A node of another cluster returns 421 with the code `wrong_cluster`
+      description: >-
+        The expected cluster ID. A node of another cluster returns 421 with the code `wrong_cluster`,
+        or 503 while it starts or waits for a restore
   headers:
-    Cluster: {description: 'The cluster ID in 16 hexadecimal digits; absent until the node has joined', schema: {type: string}}
+    Cluster:
+      description: >-
+        The cluster ID in 16 hexadecimal digits; absent until the node has joined. The header
+        `Decree-Store` comes with it if the cluster was restored, as `ID; generation=N`. That is
+        `pending` while the node starts or waits for a restore
+      schema: {type: string}
     ETag: {description: The version in double quotes, schema: {type: string}}
     ExpiresAt: {description: 'Expiry in Unix milliseconds, if the key has a TTL', schema: {type: integer}}
     Shard:

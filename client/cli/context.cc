@@ -5,6 +5,7 @@
 #include "client/cli/empty_values.h"
 #include "client/cli/help.h"
 #include "client/cli/usage_error.h"
+#include "client/src/remote_backend.h"
 #include "client/src/transport/keys.h"
 #include "kv/base/byte_size.h"
 
@@ -102,8 +103,10 @@ Result<ClientOptions> Context::ConnectOptions() const {
 Result<Client> Context::Connect(std::chrono::milliseconds timeout) const {
   auto options = ConnectOptions();
   if (!options) return options.error();
-  options->timeout = timeout;
-  return Client::Connect(*options);
+  if (timeout.count() <= 0) return Error(Errc::kInvalidArgument, "the timeout must be above zero");
+  const auto backend = client::ConnectRemote(*options, client::Purpose::kCommand);
+  if (!backend) return backend.error();
+  return Client(*backend, timeout);
 }
 
 Client& Context::db() {

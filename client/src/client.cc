@@ -232,8 +232,17 @@ void Launch(const StatePtr& state, std::uint64_t call, DelPrefixCall del,
   Start(state, call, MakeDelPrefix(std::move(del)), std::move(done), ToCount);
 }
 
+// A restored cluster may have more shards, whose keys a loop up to the old count would miss.
 void Launch(const StatePtr& state, std::uint64_t call, ScanShardCall scan, Done<ScanPage> done) {
-  Start(state, call, MakeScan(std::move(scan)), std::move(done), ToScanPage);
+  Done<ScanPage> checked = [weak = std::weak_ptr(state->backend), done = std::move(done),
+                            counted_at = state->shards_counted_at.load()](Result<ScanPage> page) {
+    const auto backend = counted_at != 0 ? weak.lock() : nullptr;
+    if (backend && backend->RestoresFollowed() + 1 != counted_at) {
+      page = Error(Errc::kStaleMap, "the store was restored; start again with ShardCount");
+    }
+    done(std::move(page));
+  };
+  Start(state, call, MakeScan(std::move(scan)), std::move(checked), ToScanPage);
 }
 
 void Launch(const StatePtr& state, std::uint64_t call, ScanCall scan, Done<ScanPage> done) {
@@ -247,6 +256,7 @@ void Launch(const StatePtr& state, std::uint64_t call, CountShardsCall count,
   const auto run =
       std::make_shared<SingleRun<std::uint32_t>>(state->backend, std::move(done), Errc::kCancelled);
   Remember(state, call, run);
+  state->shards_counted_at = state->backend->RestoresFollowed() + 1;
   state->backend->CountShards(TimeoutOf(state, timeout), [run](Result<std::uint32_t> shards) {
     run->Answer(std::move(shards));
   });

@@ -71,6 +71,7 @@ class ForkSafeBackend final : public ClientBackend {
   bool OnOwnThread() const override { return inner_->OnOwnThread(); }
   bool Failed() const override { return inner_->Failed(); }
   bool Inherited() const override { return inner_->Inherited(); }
+  std::uint64_t RestoresFollowed() const override { return inner_->RestoresFollowed(); }
   void Close() override {
     if (!Inherited()) inner_->Close();
   }

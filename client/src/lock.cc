@@ -7,6 +7,7 @@
 
 #include "client/src/lock_holder.h"
 #include "client/src/lock_waiter.h"
+#include "decree/client_backend.h"
 
 namespace decree {
 namespace {
@@ -58,6 +59,7 @@ Result<detail::LockWrite> WriteLockKey(const Client& client, std::string_view ke
   if (!current && current.error() != Errc::kNotFound) return current.error();
   if (current && current->value != value) return taken;
   const LockLease::Time sent = detail::LockTime();
+  const std::uint64_t restores_followed = detail::BackendOf(client)->RestoresFollowed();
   const WriteOptions write{.ttl = options.ttl};
   const Result<Version> written =
       current ? client.Cas(key, value, value, write) : client.PutIfAbsent(key, value, write);
@@ -65,7 +67,7 @@ Result<detail::LockWrite> WriteLockKey(const Client& client, std::string_view ke
   if (detail::LockTime() >= sent + ValidityOf(options)) {
     return Error(Errc::kOutcomeUnknown, "writing the lock took longer than its ttl allows");
   }
-  return detail::LockWrite{*written, sent};
+  return detail::LockWrite{*written, sent, restores_followed};
 }
 
 // After the first write with an unknown outcome it tries again, even after the timeout. That write

@@ -4,6 +4,7 @@
 #include <ctime>
 #include <utility>
 
+#include "decree/client_backend.h"
 #include "kv/base/bug.h"
 #include "kv/base/process_exit.h"
 
@@ -22,6 +23,7 @@ LockHolder::LockHolder(const Client& client, std::string key, std::string value,
       value_(std::move(value)),
       options_(std::move(options)),
       fencing_token_(acquired.version),
+      restores_followed_(acquired.restores_followed),
       version_(acquired.version),
       lease_(LockLease::Validity(options_.ttl, options_.safety_margin), options_.renew_interval,
              acquired.sent) {}
@@ -43,13 +45,19 @@ void LockHolder::StartRenewing() {
 bool LockHolder::held() const {
   if (fork_.forked()) return false;
   const std::lock_guard guard(mutex_);
-  return !released_ && !replaced_ && lease_.IsValid(LockTime());
+  return !released_ && !replaced_ && !WasRestored() && lease_.IsValid(LockTime());
+}
+
+// The backup may hold the lock's key, but not all that was written under the lock.
+bool LockHolder::WasRestored() const {
+  return BackendOf(client_)->RestoresFollowed() != restores_followed_;
 }
 
 // Renewals are asynchronous, so that a stalled one delays neither the report of a loss nor Release.
 std::optional<Error> LockHolder::RenewUntilEnd() {
   std::unique_lock guard(mutex_);
   while (!released_) {
+    if (WasRestored()) return Error(Errc::kConflict, "the store was restored from a backup");
     if (replaced_) return Error(Errc::kConflict, "the lock's key was deleted or overwritten");
     const LockLease::Time now = LockTime();
     if (!lease_.IsValid(now)) {

@@ -26,6 +26,7 @@ LockLease::Time LockTime();
 struct LockWrite {
   Version version;
   LockLease::Time sent;
+  std::uint64_t restores_followed = 0;  // by the client, before it was sent
 };
 
 class LockHolder : public std::enable_shared_from_this<LockHolder> {
@@ -43,6 +44,7 @@ class LockHolder : public std::enable_shared_from_this<LockHolder> {
  private:
   // Returns why the lock was lost, or nothing if it was released.
   std::optional<Error> RenewUntilEnd();
+  bool WasRestored() const;
   void SendRenewal();
   void OnRenewal(LockLease::Time sent, const Result<Version>& result);
   Status DeleteOwnKey(Version version) const;
@@ -52,6 +54,7 @@ class LockHolder : public std::enable_shared_from_this<LockHolder> {
   const std::string value_;
   const LockOptions options_;
   const Version fencing_token_;
+  const std::uint64_t restores_followed_;
   const ForkDetector fork_;
 
   mutable std::mutex mutex_;

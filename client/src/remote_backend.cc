@@ -1,5 +1,6 @@
 #include "client/src/remote_backend.h"
 
+#include <atomic>
 #include <boost/asio/post.hpp>
 #include <future>
 #include <mutex>
@@ -10,7 +11,6 @@
 #include "decree/detail/answer_once.h"
 #include "kv/api/shard_ranges.h"
 #include "kv/base/host_process.h"
-#include "kv/base/newest_value.h"
 #include "kv/base/own_thread.h"
 #include "kv/routing/map_fetcher.h"
 #include "kv/routing/send_window.h"
@@ -57,19 +57,41 @@ class MapFailureCourier final : public RemoteCourier {
   const std::shared_ptr<std::string> failure_ = std::make_shared<std::string>();
 };
 
+// The Router's ranges, for other threads. A restored cluster may have fewer shards.
+class PublishedRanges {
+ public:
+  // On the loop's thread only.
+  void Offer(const std::shared_ptr<const ShardRanges>& ranges) {
+    if (ranges == ranges_) return;
+    const std::lock_guard lock(mutex_);
+    ranges_ = ranges;
+  }
+  std::shared_ptr<const ShardRanges> Get() const {
+    const std::lock_guard lock(mutex_);
+    return ranges_ && ranges_->boundaries() != 0 ? ranges_ : nullptr;
+  }
+
+ private:
+  mutable std::mutex mutex_;
+  std::shared_ptr<const ShardRanges> ranges_;
+};
+
 class RemoteBackend : public ClientBackend, public std::enable_shared_from_this<RemoteBackend> {
  public:
   RemoteBackend(std::vector<std::string> endpoints, Keys keys, Purpose purpose)
       : loop_(IoLoop::Start()),
         shared_(std::make_shared<LinkShared>()),
-        courier_(*loop_, shared_, std::move(endpoints)),
-        router_(std::make_unique<Router>(*loop_, courier_,
-                                         CallerOptions{.max_window = SendWindow::kMost,
-                                                       .bulk = purpose == Purpose::kBulk,
-                                                       .hedge_first_contact = true})) {
+        endpoints_(std::move(endpoints)),
+        purpose_(purpose) {
     shared_->keys = std::move(keys);
     shared_->restorer = purpose == Purpose::kRestore;
-    courier_.UseMap([this] { return router_ ? router_->map() : nullptr; });
+    MakeRouter(std::nullopt);
+    if (purpose != Purpose::kOrdinary) return;
+    // The first call after a restore then succeeds, and a healthy cluster's calls are not copied.
+    queue_->KeepForRestart([this](const Operation& operation) -> std::optional<Instant> {
+      if (courier_->connected() || operation.watch) return std::nullopt;
+      return DeadlineAfter(loop_->Now(), operation.timeout);
+    });
   }
   ~RemoteBackend() override { Close(); }
 
@@ -84,10 +106,13 @@ class RemoteBackend : public ClientBackend, public std::enable_shared_from_this<
   bool Inherited() const override { return fork_.forked(); }
   void Close() override;
   std::shared_ptr<const ShardRanges> KnownRanges() const override { return ranges_.Get(); }
+  std::uint64_t RestoresFollowed() const override { return restores_followed_; }
 
  private:
   const ForkDetector fork_;
 
+  void MakeRouter(const std::optional<StoreIdentity>& successor);
+  void Follow(const StoreIdentity& successor);
   void CloseOnLoop();
   void TryAdmin(std::shared_ptr<AdminTry> admin);
   void OnAdmin(const std::shared_ptr<AdminTry>& admin, RpcResponse response);
@@ -100,16 +125,47 @@ class RemoteBackend : public ClientBackend, public std::enable_shared_from_this<
   }
 
   const std::shared_ptr<IoLoop> loop_;
-  const std::shared_ptr<LinkShared> shared_;
+  std::shared_ptr<LinkShared> shared_;  // on the loop's thread only
+  const std::vector<std::string> endpoints_;
+  const Purpose purpose_;
+  std::atomic<std::uint64_t> restores_followed_{0};
   const std::shared_ptr<OperationQueue> queue_ = std::make_shared<OperationQueue>();
-  NewestValue<ShardRanges> ranges_{&ShardRanges::boundaries};
+  PublishedRanges ranges_;
   // On the loop's thread only:
-  MapFailureCourier courier_;
+  std::unique_ptr<MapFailureCourier> courier_;
   std::unique_ptr<Router> router_;             // null once closed
   std::set<std::shared_ptr<AdminTry>> admin_;  // under way
 
   std::once_flag closed_;
 };
+
+void RemoteBackend::MakeRouter(const std::optional<StoreIdentity>& successor) {
+  courier_ = std::make_unique<MapFailureCourier>(*loop_, shared_, endpoints_, successor);
+  router_ = std::make_unique<Router>(*loop_, *courier_,
+                                     CallerOptions{.max_window = SendWindow::kMost,
+                                                   .bulk = purpose_ == Purpose::kBulk,
+                                                   .hedge_first_contact = true});
+  courier_->UseMap([this] { return router_ ? router_->map() : nullptr; });
+  if (purpose_ != Purpose::kOrdinary) return;
+  courier_->OnSuccessor([this, before = restores_followed_.load()](const StoreIdentity& found) {
+    Later([before, found](RemoteBackend& self) {
+      if (self.restores_followed_ == before) self.Follow(found);
+    });
+  });
+}
+
+// Nothing of the former cluster stays: no map, address, session, watch or renewal of a snapshot.
+void RemoteBackend::Follow(const StoreIdentity& successor) {
+  const std::unique_ptr<MapFailureCourier> old_courier = std::move(courier_);
+  std::unique_ptr<Router> old_router = std::move(router_);
+  old_courier->UseMap(nullptr);
+  shared_ = std::make_shared<LinkShared>(*shared_);
+  MakeRouter(successor);
+  ranges_.Offer(nullptr);
+  ++restores_followed_;
+  queue_->Restart(std::move(old_router), *router_, loop_->Now());
+  old_courier->Close();
+}
 
 void RemoteBackend::Start(std::uint64_t call, Operation operation,
                           std::function<void(OperationResult&&)> done) {
@@ -143,10 +199,11 @@ void RemoteBackend::CountShards(std::chrono::milliseconds timeout,
       const auto backend = weak.lock();
       const auto map = backend && backend->router_ ? backend->router_->map() : nullptr;
       if (code != Errc::kOk || !map) {
-        const Errc reason = code == Errc::kOk ? Errc::kUnavailable : code;
+        const bool followed = code == Errc::kCancelled && backend && backend->router_;
+        const Errc reason = code == Errc::kOk || followed ? Errc::kUnavailable : code;
         std::string why = "the shard map could not be fetched";
-        if (backend && !backend->courier_.map_failure().empty()) {
-          why += ": " + backend->courier_.map_failure();
+        if (backend && !backend->courier_->map_failure().empty()) {
+          why += ": " + backend->courier_->map_failure();
         }
         return once->Answer(Error(reason, std::move(why)));
       }
@@ -182,10 +239,10 @@ void RemoteBackend::TryAdmin(std::shared_ptr<AdminTry> admin) {
   const Duration attempt = admin->quick ? std::min(left, kAdminAttempt) : left;
   RpcRequest request = admin->request;
   request.timeout_ms = static_cast<std::uint64_t>(std::chrono::ceil<milliseconds>(attempt).count());
-  courier_.Call(NodeId{}, std::move(request),
-                [weak = weak_from_this(), admin](RpcResponse response) {
-                  if (const auto self = weak.lock()) self->OnAdmin(admin, std::move(response));
-                });
+  courier_->Call(NodeId{}, std::move(request),
+                 [weak = weak_from_this(), admin](RpcResponse response) {
+                   if (const auto self = weak.lock()) self->OnAdmin(admin, std::move(response));
+                 });
 }
 
 // Repeats what certainly did nothing, and reads; everything else is the caller's to judge.
@@ -221,7 +278,7 @@ void RemoteBackend::CloseOnLoop() {
   admin_.clear();
   for (const auto& one : admin) one->done(Error(Errc::kCancelled, kClosing));
   queue_->RefuseQueued({Errc::kCancelled, kClosing});
-  courier_.Close();
+  courier_->Close();
 }
 
 void RemoteBackend::Close() {

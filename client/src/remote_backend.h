@@ -9,8 +9,11 @@
 
 namespace decree::client {
 
+// Only an ordinary client follows its store to a restored cluster. The others would report a job as
+// complete whose earlier writes the restore has lost.
 enum class Purpose : std::uint8_t {
   kOrdinary,
+  kCommand,  // of the command line
   kBulk,     // as in CallerOptions
   kRestore,  // the nodes serve it while they refuse other clients; it needs format level 8
 };

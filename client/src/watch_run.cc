@@ -35,6 +35,7 @@ WatchRun::WatchRun(std::shared_ptr<ClientBackend> backend, WatchScope scope,
                    Done<WatchRunPtr> done)
     : backend_(std::move(backend)),
       deadline_(steady_clock::now() + timeout),
+      restores_followed_(backend_->RestoresFollowed()),
       spec_(std::make_shared<const WatchSpec>(WatchSpec{std::move(scope), cursor})),
       started_(std::move(done)) {}
 
@@ -114,8 +115,26 @@ void WatchRun::AskIfDrained() {
   });
 }
 
+// Returns true if the backend has followed a restore, so that its answer is void. A watch that has
+// begun then goes on with a reset, and waits for the new cluster as it would have for the old one.
+bool WatchRun::FollowRestore() {
+  const std::uint64_t followed = backend_->RestoresFollowed();
+  const std::lock_guard lock(mutex_);
+  if (end_ || std::exchange(restores_followed_, followed) == followed) return false;
+  WatchSpec spec = *spec_;
+  if (!started_) {
+    spec.cursor = kExpiredCursor;
+    deadline_ = steady_clock::now() + std::chrono::years(1);
+  }
+  spec_ = std::make_shared<const WatchSpec>(std::move(spec));
+  current_until_ = {};
+  call_ = 0;
+  return true;
+}
+
 // The items are copied, because they must stay on this thread.
 void WatchRun::OnPage(OperationResult&& result) {
+  if (FollowRestore()) return AskIfDrained();
   if (result.code != Errc::kOk) return End(Error(result.code, std::move(result.detail)));
   Done<WatchRunPtr> started;
   {

@@ -46,11 +46,13 @@ class WatchRun : public Run, public std::enable_shared_from_this<WatchRun> {
   void GoOn();  // answers who waits, on a thread of the backend, and asks for more
   void CheckAccessToKey(std::string key);
   void AskIfDrained();
+  bool FollowRestore();
   void OnPage(OperationResult&& result);
 
   const std::shared_ptr<ClientBackend> backend_;
-  const std::chrono::steady_clock::time_point deadline_;  // of the start
   mutable std::mutex mutex_;                              // guards what follows
+  std::chrono::steady_clock::time_point deadline_;        // of the start
+  std::uint64_t restores_followed_;                       // by the backend, when spec_ was made
   std::shared_ptr<const WatchSpec> spec_;                 // null once it has ended
   std::uint64_t call_ = 0;                                // under way; 0: none
   std::deque<WatchEvent> events_;

@@ -176,6 +176,7 @@ const std::atomic<bool>& NodeCore::awaits_restore() const { return impl_->awaits
 
 NodeId NodeCore::id() const { return impl_->node(); }
 ClusterId NodeCore::cluster() const { return impl_->cluster(); }
+StoreStatus NodeCore::store() const { return impl_->store_status.Get(); }
 FormatLevel NodeCore::format_level() const { return impl_->format_level; }
 bool NodeCore::ready() const { return impl_->serving && !impl_->stopping; }
 std::size_t NodeCore::workers() const { return impl_->workers.size(); }

@@ -85,6 +85,7 @@ class NodeCore final : public NodeDoor {
 
   NodeId id() const override;  // 0 before it is known
   ClusterId cluster() const override;
+  StoreStatus store() const override;
   FormatLevel format_level() const;
   bool ready() const override;  // serving and not stopping, even if it refuses clients. Any thread.
   // Any thread; the answer runs on worker 0.

@@ -68,7 +68,12 @@ int Watch(Context& context, const WatchArgs& args) {
   }
   if (context.timeout_given) options.timeout = context.timeout();
   const InterruptGuard guard(InterruptGuard::End::kSoon);
-  auto watch = context.db().Watch(options);
+  // Unlike the client of the other commands, this one follows its store to a restored cluster.
+  ClientOptions connect = context.ConnectOptions().value();  // Prepare has checked them
+  connect.timeout = context.timeout();
+  const Result<Client> db = Client::Connect(connect);
+  if (!db) return context.Fail(db.error());
+  auto watch = db->Watch(options);
   if (!watch) return context.Fail(watch.error());
   for (bool current = true; !Interrupted() && context.out;) {
     const auto event = watch->Next(kLookForInterrupt);

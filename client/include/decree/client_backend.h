@@ -84,6 +84,9 @@ class ClientBackend {
       const std::shared_ptr<const ReadSnapshotId>& /*snapshot*/) {
     return nullptr;
   }
+  // How often the backend has followed its store to a restored cluster. Calls that this ends are
+  // answered after the count has grown.
+  virtual std::uint64_t RestoresFollowed() const { return 0; }
 
  private:
   std::atomic<std::uint64_t> next_call_{1};

@@ -1,5 +1,6 @@
 """Sends a request once, to one endpoint, and tells whether a failed one may have run."""
 import ssl
+import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Generic, TypeVar
@@ -8,7 +9,7 @@ from urllib.parse import quote
 from ._endpoint import Endpoint
 from ._errors import ConditionFailed, Error, Refused, SnapshotExpired, Unavailable
 from ._http import Response
-from ._identity import Identity, WrongCluster
+from ._identity import Identity, Replacement, WrongCluster
 from ._ports import choose_port
 from ._steps import Steps
 from ._values import Json, Query, format_duration, parse_version
@@ -17,6 +18,7 @@ T = TypeVar("T")
 
 _TEMPORARY = (408, 429, 502, 503, 504)
 _MAX_TARGET_BYTES = 65536
+_GONE_S = 2.0  # A shorter silence may be that of a busy node.
 
 
 @dataclass
@@ -47,9 +49,10 @@ class Failure:
     new_session: str | None = None  # Replaces one that has expired.
 
 
-def attempt(request: Request[T], endpoint: Endpoint, identity: Identity, timeout_s: float,
-            connect_s: float, response_s: float) -> Steps[T | Failure]:
-    """`timeout_s` is the node's limit. The other two limit how long it may be silent."""
+def attempt(request: Request[T], endpoint: Endpoint, identity: Identity, cluster: str | None,
+            timeout_s: float, connect_s: float, response_s: float) -> Steps[T | Failure]:
+    """Only `cluster` may run it. `timeout_s` is the node's limit. The other two limit how long it
+    may be silent."""
     target = f"{request.path}?{request.session}"
     for name, value in request.query.items():
         if value is not None:
@@ -58,12 +61,14 @@ def attempt(request: Request[T], endpoint: Endpoint, identity: Identity, timeout
     target = f"{target}timeout={format_duration(timeout_s)}" if request.timed else target[:-1]
     if len(target) > _MAX_TARGET_BYTES:
         return Failure(Refused("the key or range is too long", "too_large"), False)
-    connection, sent = None, False
+    connection, sent, began = None, False, time.monotonic()
     try:
         if len(endpoint.ports) > 1:
             yield from choose_port(endpoint, request.precedes or request.path, connect_s)
         connection = yield from endpoint.take(connect_s)
-        connection.silence_s, sent, headers = response_s, True, request.headers + identity.header()
+        connection.silence_s, sent, headers = response_s, True, request.headers
+        if cluster := cluster or identity.cluster:
+            headers += f"Decree-Cluster: {cluster}\r\n"
         if request.idempotency_key is not None:
             headers += f"Idempotency-Key: {quote(request.idempotency_key)}\r\n"
         response = yield from connection.exchange(
@@ -75,14 +80,20 @@ def attempt(request: Request[T], endpoint: Endpoint, identity: Identity, timeout
             response.content = yield from connection.read()
             finished, connection = connection, None
             endpoint.give_back(finished)
-        identity.check(endpoint, response)
+        identity.check(endpoint.url, response, cluster)
         connection = None
+    except Replacement as cause:
+        ran = response.is_success or _failure(endpoint.url, response).unknown
+        return Failure(Unavailable(str(cause), "unavailable"), ran)
     except WrongCluster as cause:
         return Failure(Refused(str(cause), "wrong_cluster"), sent, unfit=True)
     except ssl.SSLCertVerificationError as cause:
         return Failure(Refused(f"cannot trust {endpoint.url}: {cause}; check the tls argument",
                                "unauthorized"), False, unfit=True)
     except OSError as cause:
+        waited_s = time.monotonic() - began
+        if waited_s >= _GONE_S or (not sent and waited_s < connect_s / 2):
+            identity.note_absence(endpoint.url, cluster)
         accepted = isinstance(cause, (ssl.SSLError, ConnectionError, TimeoutError)) or sent
         return Failure(Unavailable(f"no response from {endpoint.url}: {cause}"
                                    f"{endpoint.advice() if accepted else ''}", "unavailable"), sent)

@@ -55,7 +55,7 @@ class Delivery:
                 raise ValueError(f"the credentials would travel to {url} in clear text; use https, "
                                  "or pass insecure=True on a trusted network")
         self._url = next(iter(self._endpoints))
-        self._identity = Identity()
+        self.identity = Identity(self._endpoints)
         self._sessions = PerProcess(Sessions)
         self.closed = False
 
@@ -144,6 +144,7 @@ class Delivery:
         if request.urgent:
             attempt_s = min(attempt_s, max(deadline - time.monotonic(), _SLOW_S) / 6)
         unknown, untried, fit = False, set(self._endpoints), set(self._endpoints)
+        cluster = self.identity.cluster
         while True:
             began = time.monotonic()
             left_s = max(deadline - began, 0.001)
@@ -152,8 +153,9 @@ class Delivery:
             silence_s = min(timeout_s + min(_MARGIN_S, attempt_s / 2), last_s)
             try:
                 # An abandoned attempt that is not remembered could run after its retry returned.
-                ended = yield from attempt(request, self._endpoints[url], self._identity, timeout_s,
-                                           silence_s, silence_s if request.remembered else last_s)
+                ended = yield from attempt(request, self._endpoints[url], self.identity, cluster,
+                                           timeout_s, silence_s,
+                                           silence_s if request.remembered else last_s)
             except GeneratorExit:
                 # Callers with short timeouts of their own would never leave a silent node.
                 if time.monotonic() - began > _SLOW_S:
@@ -167,7 +169,8 @@ class Delivery:
                 raise _SessionExpired(error, ended.new_session)
             if ended.unfit:
                 fit.discard(url)
-                error = Unavailable(str(error), "unavailable") if fit else error
+                if fit or cluster not in (None, self.identity.cluster):
+                    error = Unavailable(str(error), "unavailable")
             # A node gives a snapshot up when it cannot reach a holder within the attempt's time.
             stalled = time.monotonic() - began > timeout_s / 2
             if not isinstance(error, (Unavailable, SnapshotExpired) if stalled else Unavailable):
@@ -179,6 +182,10 @@ class Delivery:
             yield from sleep(min(pause_s, deadline - time.monotonic()))
             if time.monotonic() >= deadline:
                 break
+            if cluster != (followed := self.identity.cluster):
+                if cluster and request.writes and unknown:
+                    break  # The backup may hold the write, but not the means to recognize it.
+                cluster, fit = followed, set(self._endpoints)
         if request.writes and unknown and not _is_remembered(error):
             raise _doubt(error, request.idempotency_key) from error
         if request.recover:

@@ -16,6 +16,7 @@ from ._values import Event, Json, Query, parse_bytes, parse_time, parse_version
 _SILENCE_S = 15.0  # A watch gets a keep-alive every 5 seconds.
 _CONTACT_S = 10.0
 _RECENT_KEYS = 10_000
+_EXPIRED_CURSOR = "1"  # A stream that starts there begins with a reset.
 
 
 class Feed:
@@ -24,6 +25,7 @@ class Feed:
 
     def __init__(self, caller: Caller, query: Query, cursor: str | None) -> None:
         self._caller, self._query, self._cursor = caller, query, cursor
+        self._cluster: str | None = None  # Of the latest stream.
         self._events: deque[Event] = deque()
         self._delivered: OrderedDict[bytes, tuple[int, bool]] = OrderedDict()
         self._backoff = pauses()
@@ -110,13 +112,20 @@ class Feed:
         raise Unavailable("no node started the watch before the timeout", "unavailable")
 
     def _receive_stream(self) -> Steps[None]:
+        identity = self._caller.delivery.identity
+        if self._cursor is not None and self._cluster not in (None, identity.cluster):
+            self._cursor = _EXPIRED_CURSOR
+        cluster = identity.cluster
         request = Request("GET", "/v1/watch", lambda response: response.connection,
                           {**self._query, "cursor": self._cursor}, stream=True)
         connection = yield from self._caller.delivery.send(request, self._caller.deadline())
+        # If the client has followed a restore meanwhile, this stream is dropped for a new one.
+        self._cluster = cluster or identity.cluster
         with contextlib.closing(connection), contextlib.suppress(OSError):
             connection.silence_s, partial = _SILENCE_S, b""
             self._started = self._cursor is not None
-            while part := (yield from connection.read_part()):
+            while self._cluster == identity.cluster and \
+                    (part := (yield from connection.read_part())):
                 *blocks, partial = (partial + part).split(b"\n\n")
                 for block in blocks:
                     self._parse(block)

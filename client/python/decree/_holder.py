@@ -44,6 +44,7 @@ class Holder:
         self._validity_s = (ttl_s - SAFETY_MARGIN_S) * (1 - _CLOCK_DRIFT)
         self._valid_until = 0.0
         self._version = 0
+        self._cluster: str | None = None  # That was asked for the lock.
         self._written = False  # The key may have this holder's value.
         self._unfinished: Steps[Any] | None = None  # A write whose caller was cancelled.
         self._ended = threading.Event()
@@ -58,9 +59,14 @@ class Holder:
     def held(self) -> bool:
         if self.inherited or not self.token:
             return False
-        if _now() >= self._valid_until or self._caller.delivery.closed:
+        if _now() >= self._valid_until or self._caller.delivery.closed or self._restored:
             self._ended.set()  # A late renewal must not make it true again.
         return not self._ended.is_set()
+
+    @property
+    def _restored(self) -> bool:
+        """A backup may hold the lock's key, but not all that was written under the lock."""
+        return self._cluster not in (None, self._caller.delivery.identity.cluster)
 
     def try_acquire(self, deadline: float) -> Steps[bool]:
         """Reads first, so that a refusal adds nothing to the log, and so that a write with an
@@ -68,6 +74,7 @@ class Holder:
         item = yield from self._read(deadline)
         if item and item.value != self._value:
             return False
+        self._cluster = self._caller.delivery.identity.cluster
         sent, earlier, self._written = _now(), self._written, True
         write = self._caller.delivery.send(self._put(item.version if item else 0), deadline)
         try:
@@ -98,7 +105,7 @@ class Holder:
                 if guard is not None and failed.op != guard:
                     raise
             item = yield from self._read(deadline)
-            if not item or item.value != self._value:
+            if not item or item.value != self._value or (guard is not None and self._restored):
                 self._ended.set()
                 raise self.lost()
             if time.monotonic() >= deadline:

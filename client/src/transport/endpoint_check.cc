@@ -41,17 +41,12 @@ void EndpointCheck::Hold(RpcRequest request, RpcReply reply) {
   OnLinkChanged();
 }
 
-bool EndpointCheck::RefusesLate(RpcReply& reply) {
+std::string EndpointCheck::DescribeLateConflict() {
   const std::vector<Link*> links = hooks_.links();
   for (Link* link : links) {
     if (!link->cluster()) link->Dial();  // its node may have been down so far
   }
-  std::string conflict = DescribeClusterConflict(links);
-  if (conflict.empty()) return false;
-  loop_.Post([reply = std::move(reply), conflict = std::move(conflict)] {
-    reply({.code = Errc::kWrongCluster, .detail = conflict});
-  });
-  return true;
+  return DescribeClusterConflict(links);
 }
 
 // Posted, because the link that reports may be dropped.

@@ -31,8 +31,8 @@ class EndpointCheck {
   bool passed() const { return passed_; }
   // Sends or refuses the call, within its timeout and never inside this function.
   void Hold(RpcRequest request, RpcReply reply);
-  // Refuses the call if the endpoints have named different clusters by now.
-  bool RefusesLate(RpcReply& reply);
+  // Empty unless the endpoints have named different clusters by now.
+  std::string DescribeLateConflict();
   void OnLinkChanged();
   void Close();
 

@@ -207,6 +207,10 @@ void Link::OnHello(std::string_view payload) {
                 address_ + " belongs to cluster " + ClusterName(hello->cluster) + ", not to " +
                     ClusterName(shared_->cluster));
   }
+  // It may found another cluster while the connection stays open.
+  if (!hello->cluster && shared_->has_map) {
+    return Fail(Errc::kUnavailable, address_ + " has not joined a cluster yet");
+  }
   if (hello->cluster) shared_->cluster = hello->cluster;
   state_ = State::kOpen;
   protocol_ = *protocol;

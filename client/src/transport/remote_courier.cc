@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "kv/api/relay.h"
+#include "kv/api/store_query.h"
 #include "kv/base/cluster_name.h"
 
 namespace decree::client {
@@ -18,9 +19,14 @@ constexpr Duration kGreetingCheckInterval = 5ms;
 }  // namespace
 
 RemoteCourier::RemoteCourier(IoLoop& loop, std::shared_ptr<LinkShared> shared,
-                             std::vector<std::string> endpoints)
-    : loop_(loop), shared_(std::move(shared)), endpoints_(std::move(endpoints)) {
-  shared_->on_link_changed = [this] { check_.OnLinkChanged(); };
+                             std::vector<std::string> endpoints,
+                             std::optional<StoreIdentity> successor)
+    : loop_(loop), shared_(std::move(shared)), endpoints_(std::move(endpoints)), own_(successor) {
+  if (successor) shared_->cluster = successor->cluster;
+  shared_->on_link_changed = [this] {
+    met_foreign_ = !ForeignLinks().empty();
+    check_.OnLinkChanged();
+  };
 }
 
 EndpointCheck::Hooks RemoteCourier::CheckHooks() {
@@ -51,20 +57,18 @@ void RemoteCourier::Call(NodeId node, RpcRequest request, RpcReply reply) {
     return;
   }
   const auto map = map_ ? map_() : nullptr;
-  if (!map && endpoints_.size() > 1 && !check_.passed()) {
+  shared_->has_map = map || own_;
+  if (!shared_->has_map && endpoints_.size() > 1 && !check_.passed()) {
     return check_.Hold(std::move(request), std::move(reply));
   }
-  // A lone node may be a wiped founder whose former peers have answered too late for the check.
-  if (map && map->nodes.size() == 1 && endpoints_.size() > 1 && check_.RefusesLate(reply)) return;
-  shared_->has_map = map != nullptr;
-  // Other calls end with their timeout, but a watch would wait for ever.
-  if (const Link* other = request.method == Method::kWatch ? FindReplacement() : nullptr) {
-    return loop_.Post(
-        [reply = std::move(reply), why = other->address() + " now belongs to cluster " +
-                                         ClusterName(other->cluster()) + ", not to " +
-                                         ClusterName(shared_->cluster) +
-                                         "; connect again"] { reply({Errc::kWrongCluster, why}); });
+  if (map && !shared_->cluster) shared_->cluster = map->cluster;  // it was founded after the Hello
+  if (shared_->has_map && met_foreign_ && IsClusterLost()) {
+    AskForeignNodes();
+    // Other calls end with their timeout, but a watch would wait for ever.
+    if (request.method == Method::kWatch) return held_watches_.push_back(std::move(reply));
   }
+  if (map && map->nodes.size() == 1 && endpoints_.size() > 1 && RefusesForLoneNode(reply)) return;
+  if (request.method == Method::kGetMap && !node) request.body = kMapWithStore;
   const NodeAddress* address = node && map ? map->Address(node) : nullptr;
   if (address && !address->rpc.empty()) {
     return CallNode(node, address->rpc, std::move(request), std::move(reply));
@@ -74,22 +78,86 @@ void RemoteCourier::Call(NodeId node, RpcRequest request, RpcReply reply) {
   if (Candidates().size() > 1) DialOthersLater(link, call, kEndpointHeadStart);
 }
 
-// A link that has reached another cluster, if no address leads to this client's cluster any more.
-const Link* RemoteCourier::FindReplacement() {
-  const auto is_foreign = [this](const Link& link) {
-    return link.cluster() && link.cluster() != shared_->cluster;
-  };
-  const auto link_of = [](const auto& entry) -> const Link& { return *entry.second; };
-  if (std::ranges::none_of(links_, is_foreign, link_of)) return nullptr;
-  const Link* replacement = nullptr;
+bool RemoteCourier::connected() const {
+  return std::ranges::any_of(links_, [](const auto& entry) { return entry.second->open(); });
+}
+
+bool RemoteCourier::IsForeign(const Link& link) const {
+  return link.cluster() && link.cluster() != shared_->cluster;
+}
+
+std::vector<const Link*> RemoteCourier::ForeignLinks() const {
+  std::vector<const Link*> foreign;
+  for (const auto& [address, link] : links_) {
+    if (IsForeign(*link)) foreign.push_back(link.get());
+  }
+  return foreign;
+}
+
+// Whether every known address has failed, and one of them leads to another cluster.
+bool RemoteCourier::IsClusterLost() {
+  if (connected()) return false;
   bool all_failed = true;
   for (const std::string& address : Candidates()) {
     Link& link = LinkTo(address);
-    if (is_foreign(link)) replacement = &link;
-    all_failed = all_failed && link.failed() && !link.open();
+    all_failed = all_failed && link.failed();
     link.Dial();
   }
-  return all_failed ? replacement : nullptr;
+  return all_failed && !ForeignLinks().empty();
+}
+
+// A successor's map may come from a node that has not heard of the end of the restore.
+void RemoteCourier::AskForeignNodes() {
+  const auto map = map_ ? map_() : nullptr;
+  if (map && (!own_ || map->store.admits_clients())) own_ = {shared_->cluster, map->store};
+  search_.Ask(ForeignLinks(), own_.value());
+}
+
+void RemoteCourier::OnSearched() {
+  const std::vector<const Link*> foreign = ForeignLinks();
+  const bool lost = IsClusterLost();
+  std::optional<StoreIdentity> successor;
+  const Link* refused = nullptr;
+  bool may_follow = false;
+  for (const Link* link : foreign) {
+    const auto [relation, identity] = search_.Find(*link);
+    if (relation == Relation::kOtherStore || relation == Relation::kNotLater) refused = link;
+    may_follow = may_follow || relation == Relation::kUndecided || relation == Relation::kLater;
+    // An address from the map may have been given to a test copy since.
+    const bool is_endpoint = std::ranges::contains(endpoints_, link->address());
+    const bool is_latest = !successor || identity.status.generation > successor->status.generation;
+    if (relation == Relation::kLater && is_endpoint && is_latest) successor = identity;
+  }
+  if (lost && successor && follow_) follow_(*successor);
+  RpcResponse response{.code = Errc::kUnavailable, .detail = "no node of the cluster responds"};
+  if (lost && refused != nullptr && !may_follow) {
+    response.code = Errc::kWrongCluster;
+    response.detail = refused->address() + " now belongs to cluster " +
+                      ClusterName(refused->cluster()) + ", not to " +
+                      ClusterName(shared_->cluster) +
+                      ", and holds no later generation of its store; connect again";
+  }
+  for (const RpcReply& reply : std::exchange(held_watches_, {})) reply(response);
+}
+
+// A lone node may be a wiped founder whose former peers have answered too late for the check. That
+// is not so if the other endpoints hold the same store, or are about to restore one.
+bool RemoteCourier::RefusesForLoneNode(RpcReply& reply) {
+  RpcResponse refusal{.code = Errc::kWrongCluster, .detail = check_.DescribeLateConflict()};
+  if (refusal.detail.empty()) return false;
+  const std::vector<const Link*> foreign = ForeignLinks();
+  const auto any = [&](Relation relation) {
+    const auto is = [&](const Link* link) { return search_.Find(*link).relation == relation; };
+    return std::ranges::any_of(foreign, is);
+  };
+  const bool other_store = any(Relation::kOtherStore);  // until a backup is restored into it
+  if (other_store || any(Relation::kUnknown) || any(Relation::kUndecided)) AskForeignNodes();
+  if (!other_store) {
+    if (!any(Relation::kUnknown)) return false;
+    refusal.code = Errc::kUnavailable;
+  }
+  loop_.Post([reply = std::move(reply), refusal = std::move(refusal)] { reply(refusal); });
+  return true;
 }
 
 // A frozen node accepts connections and never greets. The call has not been sent yet, so it may go
@@ -189,6 +257,10 @@ void RemoteCourier::Close() {
   scope_.Cancel();
   shared_->on_link_changed = nullptr;
   check_.Close();
+  search_.Close();
+  for (const RpcReply& reply : std::exchange(held_watches_, {})) {
+    reply({.code = Errc::kUnavailable, .detail = "the client is closing"});
+  }
   const auto links = links_;  // replies may come back here
   for (const auto& [address, link] : links) link->Close();
 }

@@ -338,6 +338,7 @@ void HttpConnection::AppendAnswer(Slot& slot) {
   Framing framing = slot.framing;
   framing.date = date_;
   framing.cluster = routes_.cluster();
+  framing.store = routes_.store();
   if (slot.response.close || slot.response.stream || closes_soon_) framing.keep_alive = false;
   if (!framing.keep_alive) last_seen_ = true;
   const auto status = static_cast<std::size_t>(slot.response.status);

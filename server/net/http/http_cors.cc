@@ -60,7 +60,7 @@ void CorsOrigins::Apply(const std::optional<std::string>& origin, HttpRequest* r
   request->cors_fields += "Access-Control-Allow-Origin: " + *origin +
                           "\r\nAccess-Control-Expose-Headers: ETag, Retry-After, Warning, "
                           "Decree-Expires-At, Decree-Shard, Decree-Epoch, Decree-Node, "
-                          "Decree-Cluster, Decree-Deleted\r\n";
+                          "Decree-Cluster, Decree-Store, Decree-Deleted\r\n";
 }
 
 std::optional<HttpResponse> PreflightResponse(const HttpRequest& request) {

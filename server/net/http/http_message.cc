@@ -156,6 +156,12 @@ void AppendResponse(std::string& out, const HttpResponse& response, const Framin
   out.append("HTTP/1.1 ").append(std::to_string(response.status)).append(" ");
   out.append(StatusText(response.status)).append("\r\nDate: ").append(framing.date);
   if (framing.cluster) AppendHex64(out.append("\r\nDecree-Cluster: "), framing.cluster.value);
+  if (framing.cluster && !framing.store.admits_clients()) {
+    out.append("\r\nDecree-Store: pending");
+  } else if (framing.cluster && framing.store.id != 0) {
+    AppendHex64(out.append("\r\nDecree-Store: "), framing.store.id);
+    out.append("; generation=").append(std::to_string(framing.store.generation));
+  }
   // Otherwise a page of another site could load a stored value as a script, a style or an image.
   out.append("\r\nX-Content-Type-Options: nosniff\r\nCross-Origin-Resource-Policy: same-origin");
   out.append("\r\n").append(response.fields);

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "decree/result.h"
+#include "kv/api/restore.h"
 #include "kv/base/ids.h"
 #include "kv/base/token_entry.h"
 
@@ -93,6 +94,7 @@ struct Framing {
   bool http10 = false;
   std::string_view date;  // IMF-fixdate
   ClusterId cluster = {};  // 0: the node has none yet
+  StoreStatus store = {};
 };
 void AppendResponse(std::string& out, const HttpResponse& response, const Framing& framing);
 

@@ -112,13 +112,17 @@ std::optional<HttpResponse> WrongPort(HttpPart part, std::string_view path) {
   return ToResponse({404, "no_such_route", std::move(detail)});
 }
 
-std::optional<HttpResponse> WrongCluster(const HttpRequest& request, ClusterId own) {
+std::optional<HttpResponse> WrongCluster(const HttpRequest& request, const NodeDoor& door) {
   if (!request.expected_cluster) return std::nullopt;
+  const ClusterId own = door.cluster();
   const std::string& text = *request.expected_cluster;
   const std::optional<std::uint64_t> expected = ParseHex64(text);
   if (!expected) return BadRequest("Decree-Cluster: " + text + ": expected 16 hexadecimal digits");
   if (!own) return ErrorResponse(Errc::kUnavailable, "this node has not joined a cluster yet");
   if (*expected == own.value) return std::nullopt;
+  if (!door.store().admits_clients()) {
+    return ErrorResponse(Errc::kUnavailable, "this node is starting, or waits for a restore");
+  }
   return ToResponse({421, ErrcName(Errc::kWrongCluster),
                      "this node belongs to cluster " + ClusterName(own) + ", not " + text +
                          "; check the client's endpoints"});
@@ -173,7 +177,7 @@ HttpRoutes::HttpRoutes(Runtime& runtime, NodeDoor& door)
 }
 
 std::uint64_t HttpRoutes::Handle(std::size_t worker, HttpRequest&& request, HttpDone done) {
-  if (auto wrong = WrongCluster(request, cluster())) return Refuse(done, Signed(std::move(*wrong)));
+  if (auto wrong = WrongCluster(request, door_)) return Refuse(done, Signed(std::move(*wrong)));
   if (auto wrong = WrongEncoding(request)) return Refuse(done, Signed(std::move(*wrong)));
   const auto target = ParseTarget(request.target);
   const std::string_view path = target ? std::string_view(target->path) : std::string_view();

@@ -30,6 +30,7 @@ class HttpRoutes {
   void Cancel(std::size_t worker, std::uint64_t operation) { door_.Cancel(worker, operation); }
   MetricsPage& metrics() { return metrics_; }
   ClusterId cluster() const { return door_.cluster(); }
+  StoreStatus store() const { return door_.store(); }
 
  private:
   void Route(std::size_t worker, HttpRequest& request, const Result<Target>& target, HttpDone done);

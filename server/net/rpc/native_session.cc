@@ -7,6 +7,7 @@
 #include "kv/api/call_frame.h"
 #include "kv/api/command.h"
 #include "kv/api/relay.h"
+#include "kv/api/store_query.h"
 #include "kv/base/cluster_name.h"
 #include "server/net/auth/access.h"
 #include "server/net/http/handlers/http_snapshot.h"
@@ -40,6 +41,15 @@ bool ReadsValues(const RpcRequest& request) {
   if (kind != CommandKind::kBatch && kind != CommandKind::kCrossShardBatch) return false;
   const auto batch = Decode<CommandView>(request.body);
   return batch && std::ranges::any_of(batch->ops, ReturnsOldValue, &BatchOpView::kind);
+}
+
+RpcResponse StoreResponse(const NodeDoor& door) {
+  ShardMap map;
+  map.cluster = door.cluster();
+  map.store = door.store();
+  RpcResponse response;
+  response.body = Encode(map);
+  return response;
 }
 
 }  // namespace
@@ -216,6 +226,10 @@ void NativeSession::OnRequest(const Frame& frame) {
   std::uint64_t id = 0;
   RpcRequest request;
   if (!ParseCallFrame(frame.payload, &id, &request)) return Close("malformed request");
+  if (request.method == Method::kGetMap && request.body == kOnlyStore) {
+    ++unanswered_;
+    return Reply(id, StoreResponse(door_));
+  }
   const bool peer = IsPeer();
   const NodeId relay_to = peer ? NodeId{} : UnwrapClientRelay(request);
   const bool between_nodes = IsBetweenNodes(request.method);

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "consensus/messages.h"
+#include "kv/api/restore.h"
 #include "kv/api/rpc.h"
 #include "kv/routing/operation.h"
 #include "server/node/common/node_figures.h"
@@ -36,6 +37,7 @@ class NodeDoor {
   virtual void Figures(std::function<void(const NodeFigures&)> done) = 0;
   virtual NodeId id() const = 0;
   virtual ClusterId cluster() const = 0;
+  virtual StoreStatus store() const { return {}; }  // pending until the node has a map
   virtual bool ready() const = 0;
   // Unless it is empty, the listeners refuse the data requests of clients.
   virtual std::string_view WhyRefusesClients() const { return {}; }

@@ -284,6 +284,10 @@ void Control::OnPlacementHost() {
   if (state->bootstrapped()) {
     const rebalance::StoreRecord store = state->store();
     const bool ends = EndsRestoreWait(store.status, state->Members().size());
+    // The map admits clients, whose restored tokens would otherwise come with the next report.
+    if (store.status.restore == RestorePhase::kDone && store.status != node_->store_status.Get()) {
+      tokens_.Offer(state->Tokens());
+    }
     maps_.Offer(state->Map());
     if (ends && node_->LeadsPlacement()) ProposeOnce(rebalance::EndRestore{store.attempt});
   } else if ((identity_.founder || identity_.founding->cluster) && node_->LeadsPlacement()) {
@@ -293,6 +297,7 @@ void Control::OnPlacementHost() {
 
 void Control::OnMapChanged(const ShardMap& map) {
   node_->awaits_restore = rebalance::IsProvisional(map) || !map.store.admits_clients();
+  if (!rebalance::IsProvisional(map)) node_->store_status.Set(map.store);
   search_.SetAddresses();
   std::vector<NodeId> members;
   for (const NodeAddress& member : map.nodes) members.push_back(member.node);

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "kv/api/store_query.h"
 #include "kv/base/check.h"
 #include "server/node/control/startup/gathering.h"
 
@@ -105,7 +106,7 @@ void ControlDispatcher::HandleMap(NodeId from, const RpcRequest& request, const 
   const auto map = to_.maps.map();
   if (!map) return reply(Refusal(Errc::kBusy, "this node is starting"));
   ShardMap told = *map;
-  if (!from) told.store = {};  // a client of the previous release could not decode it
+  if (!from && request.body != kMapWithStore) told.store = {};
   RpcResponse response = Success(Encode(told), node_->node());
   response.map_version = map->version;
   response.info->format_level = node_->format_level.load();

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "kv/api/shard_map.h"
+#include "server/node/common/published_store.h"
 #include "server/node/context/node_resources.h"
 #include "server/node/worker/worker.h"
 
@@ -17,6 +18,7 @@ struct NodeShared : NodeResources {
   std::vector<std::unique_ptr<Worker>> workers;
 
   // Written by the control plane, read by all.
+  PublishedStore store_status;
   std::atomic<bool> serving{false};
   std::atomic<bool> stopping{false};
   std::atomic<bool> leads_placement{false};

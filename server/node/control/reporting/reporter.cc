@@ -230,10 +230,11 @@ void Reporter::OnAnswer(const RpcResponse& response) {
   }
   if (response.code != Errc::kOk) return;
   Result<ReportAnswer> answer = DecodeResponse<Method::kReportChanges>(response);
+  // The map may end a restore, and admit clients with the restored tokens.
+  if (answer && answer->tokens) tokens_.Offer(std::move(*answer->tokens));
   if (answer && answer->map) maps_.Offer(std::move(*answer->map));
   if (!answer) return;
   if (answer->removed) return OnRemoved();
-  if (answer->tokens) tokens_.Offer(std::move(*answer->tokens));
   heard_ = true;
   node_->follower_reads = *answer->follower_reads;
   for (auto& [disk, gate] : node_->move_gates) gate.SetRate(answer->move_rate_bytes_per_s);
