@@ -97,6 +97,40 @@ def test_an_overlapping_deploy_waits_for_the_old_instance_and_gets_its_last_writ
     expect(all_records(cluster) == {"early": "v", "late": "v"}, f"{all_records(cluster)}")
 
 
+def test_a_successor_waits_for_a_slow_last_backup(cluster):
+    with FaultyS3() as s3:
+        run_at_location(cluster, s3.environment, "backups", "init", s3.url())
+        schedule(cluster, s3.url(), s3.environment, every="1s", restore=True)
+        old = ready_node(cluster)
+        await_backup(old)
+        new = cluster.first(1)
+        s3.affects = lambda method, name: method == "PUT" and "/packs/" in name
+        s3.fault = "hang"
+        put(old, "late")
+        old.process.send_signal(signal.SIGTERM)
+        until("it refuses its clients", lambda: why_unready(old))
+        del s3.requests[:]
+        until("more heartbeats than a successor waits for", lambda: 4 < sum(
+            method == "PUT" and "/heartbeat-" in name for method, name in list(s3.requests)))
+        s3.fault = None
+        expect(old.ended() == 0, old.log())
+        await_ready([new])
+        expect(all_records(cluster) == {"late": "v"}, f"{all_records(cluster)}")
+
+
+def test_a_removed_node_does_not_release_the_location(cluster):
+    with FaultyS3() as s3:
+        schedule(cluster, s3.url(), s3.environment, every="5m")
+        stays = cluster.first(1, "--replicas", "1")
+        leaves = cluster.join()
+        until("the first backup", lambda: status(stays)["backup"]["time"])
+        succeed(cluster, "node", "drain", str(leaves.id), node=stays)
+        until("its removal", lambda: succeed(cluster, "node", "remove", str(leaves.id), node=stays))
+        leaves.ended()
+        beats = [s3.get(name) for name in list(s3.objects) if "/owners/heartbeat-" in name]
+        expect(len(beats) == 1 and not beats[0].startswith(b"0 "), f"it is released: {beats}")
+
+
 def test_a_former_owner_that_wakes_up_stops_its_backups(cluster):
     created_location(cluster, every="1s")
     old = ready_node(cluster)
@@ -246,6 +280,23 @@ def test_a_paused_restore_keeps_clients_out_and_cannot_write_after_its_end(clust
         left = node.get_json("/v1/kv?limit=5")["items"]
         expect(not left, f"deleted keys are back: {left}")
         node.kill()
+
+
+def test_half_a_restore_becomes_no_backup(cluster):
+    cluster.first(2)
+    filled_cluster(cluster, records_in(30_000, 200))
+    take_backup(cluster, cluster.path("source"))
+    with FaultyS3() as s3:
+        s3.fault = "hang"
+        schedule(cluster, s3.url(), s3.environment, every="5m")
+        node = cluster.first(2)
+        until("the backup has begun", lambda: s3.hanging)
+        command = _paused_restore(cluster, node, cluster.path("source"))
+        command.kill()
+        command.communicate()
+        s3.fault = None
+        until("it has ended", lambda: "the backup to" in node.log() or "stored the" in node.log())
+        expect(not [name for name in list(s3.objects) if "/index/" in name], node.log())
 
 
 def test_a_paused_restoring_leader_brings_back_no_deleted_key(cluster):

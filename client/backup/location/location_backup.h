@@ -25,6 +25,8 @@ struct LocationBackupRequest {
   // No reread of a pack begins after this time, except the first. Later backups catch up. Set it
   // if the process may not live long, because a week's rereads can be due at once.
   std::chrono::milliseconds reread_limit = std::chrono::milliseconds::max();
+  // Called once all is copied. Its error prevents the commit.
+  std::function<Status()> before_commit = [] { return Status(); };
 };
 
 struct LocationBackupReport : CopyReport {

@@ -22,6 +22,16 @@ constexpr std::chrono::milliseconds kMaxPruneRetry = std::chrono::hours(1);
 constexpr int kBackupsPerPruneRetry = 12;
 constexpr std::chrono::milliseconds kRecordTimeout = std::chrono::seconds(2);
 
+// The nodes serve the schedule during a restore, so its cut could hold half of one.
+Status CheckNoRestoreSince(const Client& db, const RestoreFact& before) {
+  const Result<ClusterStore> store = ReadClusterStore(db, kHostTimeout);
+  if (!store) return store.error();
+  const RestoreFact& now = store->restore;
+  const bool same = now.phase == before.phase && now.attempt == before.attempt;
+  if (same && StoreStatus{.restore = now.phase}.admits_clients()) return {};
+  return Error(Errc::kUnavailable, "a restore ran during the backup");
+}
+
 }  // namespace
 
 Status BackupSchedule::Attempt(std::chrono::milliseconds slow_after,
@@ -76,10 +86,12 @@ Result<LocationBackupReport> BackupSchedule::BackUp(const Repository& repository
   const auto count = [this](std::uint64_t bytes) {
     host_.Update([bytes](BackupState& state) { state.uploaded_bytes += bytes; });
   };
+  const auto check = [&] { return CheckNoRestoreSince(db, store->restore); };
   const LocationBackupRequest request{.timeout = kHostTimeout,
                                       .on_uploaded = count,
                                       .store = store->metadata,
-                                      .reread_limit = reread_limit};
+                                      .reread_limit = reread_limit,
+                                      .before_commit = check};
   Result<LocationBackupReport> report = BackUpToLocation(repository, request, host_.calls(), db);
   if (!report) return report;
   Record(report->index.id.time_ms, *content);

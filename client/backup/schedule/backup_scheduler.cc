@@ -107,7 +107,7 @@ void BackupScheduler::Loop::RunUntilStop() {
   const StopCondition stopping = [this] { return stage_ != Stage::kRunning; };
   const StopScope scope(&stopping);
   ScratchDirectory::RemoveAbandoned(options_.data_directories.front());
-  const PeriodicJob heartbeats(kLeadCheckInterval, [this] { heartbeat_.SendIfDue(); });
+  const PeriodicJob heartbeats = heartbeat_.Start();
   Clock::time_point restore_at = Clock::time_point::min();
   Clock::time_point backup_at = Clock::time_point::min();
   std::chrono::milliseconds restore_pause{0};

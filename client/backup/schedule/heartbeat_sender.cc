@@ -5,10 +5,14 @@
 
 #include "client/backup/copy/cluster_store.h"
 #include "client/backup/location/owner.h"
-#include "client/bulk/backup_threads.h"
 #include "kv/base/process_exit.h"
 
 namespace decree::bulk {
+
+PeriodicJob HeartbeatSender::Start() {
+  constexpr std::chrono::milliseconds kCheckInterval{200};
+  return {kCheckInterval, [this] { SendIfDue(); }};
+}
 
 // Other errors are those that the next backup reports too.
 void HeartbeatSender::SendIfDue() {

@@ -8,6 +8,7 @@
 
 #include "client/backup/location/repository.h"
 #include "client/backup/schedule/backup_host.h"
+#include "client/bulk/backup_threads.h"
 
 namespace decree::bulk {
 
@@ -19,13 +20,15 @@ class HeartbeatSender {
   // A cluster that awaits a restore sends none until this call: it must first wait for the owner.
   // Any thread.
   void OnClaimed() { claimed_ = true; }
-  void SendIfDue();  // blocks
-  // Lets a successor begin at once. Call it after the last SendIfDue.
+  // Sends heartbeats while the result lives. Only one may live at a time.
+  [[nodiscard]] PeriodicJob Start();
+  // Lets a successor begin at once. Call it after the heartbeats have ended.
   Status Release() const;
 
  private:
   using Clock = std::chrono::steady_clock;
 
+  void SendIfDue();
   Status Send(std::chrono::milliseconds period);
 
   BackupHost& host_;

@@ -95,7 +95,7 @@ void ReleaseLocation(const BackupHost& host, const HeartbeatSender& heartbeat) {
 }  // namespace
 
 Status MakeLastBackup(BackupHost& host, const ScheduleOptions& options, BackupSchedule& schedule,
-                      const HeartbeatSender& heartbeat) {
+                      HeartbeatSender& heartbeat) {
   const bool awaits_restore = host.AwaitsRestore();
   if (awaits_restore && host.HasPeers()) return {};
   host.RefuseClients(std::min(kDrainTimeout, options.stop_timeout / 2));
@@ -108,6 +108,7 @@ Status MakeLastBackup(BackupHost& host, const ScheduleOptions& options, BackupSc
   Status saved;
   const bool saves = effect->stops_a_group && !awaits_restore && options.stop_timeout.count() > 0;
   if (saves && !DECREE_BUG(STOP_SAVES_NOTHING)) {
+    const PeriodicJob heartbeats = heartbeat.Start();  // a successor must wait for this backup
     saved = SaveWrites(host, options, schedule, refused_since_ms);
   }
   if (effect->stops_placement) ReleaseLocation(host, heartbeat);

@@ -9,6 +9,6 @@ namespace decree::bulk {
 // Refuses the node's clients, backs up what is unsaved, and releases the location. An error means
 // that acknowledged writes may be in no backup.
 Status MakeLastBackup(BackupHost& host, const ScheduleOptions& options, BackupSchedule& schedule,
-                      const HeartbeatSender& heartbeat);
+                      HeartbeatSender& heartbeat);
 
 }  // namespace decree::bulk

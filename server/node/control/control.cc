@@ -301,9 +301,9 @@ void Control::OnMapChanged(const ShardMap& map) {
   search_.SetAddresses();
   std::vector<NodeId> members;
   for (const NodeAddress& member : map.nodes) members.push_back(member.node);
-  node_->has_peers = members.size() > 1;
   clocks_.SetMembers(identity_.node, members);
   std::erase(members, identity_.node);
+  node_->has_peers = !members.empty();  // also if this node was removed
   peers_.SetPeers(members);
   ServeIfReady();  // it may have replaced a provisional map
 }
