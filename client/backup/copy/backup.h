@@ -23,8 +23,8 @@ struct CopyRequest {
 };
 
 struct CopyReport {
-  std::uint64_t bytes_read = 0;         // from nodes
-  std::chrono::milliseconds paused{0};  // writes, in total
+  std::uint64_t bytes_read = 0;                   // from nodes
+  std::chrono::milliseconds paused{0};            // writes, in total
   std::map<std::uint32_t, std::string> refusals;  // why responding nodes gave no copy, by shard
   bool one_instant = false;                       // all shards are of the same
   DamagedShards damaged;                          // the backup holds none of these files

@@ -52,7 +52,7 @@ Result<LocationBackupReport> CopyAndCommit(Upload& upload, ClusterId cluster,
   Result<CopyReport> copied =
       CopyCluster({false, request.timeout, request.progress}, sink, calls, db);
   if (!copied) return copied.error();
-  if (Status allowed = request.before_commit(); !allowed) return allowed.error();
+  if (const Status allowed = request.before_commit(); !allowed) return allowed.error();
   const std::uint64_t ended_ms = std::max(begun_ms, clock.FromWallMs(copied->frozen_ms));
   Result<BackupIndex> index =
       upload.Commit({begun_ms, ended_ms, copied->one_instant}, sink.TakeShards());

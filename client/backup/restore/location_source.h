@@ -19,7 +19,7 @@ struct ScratchOptions {
   // Of a node that gets restored rows; empty: none is known. If it is on the file system of
   // `parent`, the rows need space there too.
   std::string data_directory{};  // NOLINT(readability-redundant-member-init): may be left out
-  double share_of_rows = 1;  // that this directory gets
+  double share_of_rows = 1;      // that this directory gets
 };
 
 // For a node that downloads into the first of its data directories. It reads the shard map.

@@ -20,10 +20,10 @@ struct BackupDescription {
   std::string id;
   StoreMetadata store;
   std::uint64_t cluster = 0;
-  std::uint64_t time_ms = 0;                    // as the user sees it, and chooses it with --at
-  std::uint64_t begun_ms = 0;                   // what was acknowledged before is in the backup
-  ShardGaps gaps;                               // by shard id; empty unless the backup is partial
-  std::vector<std::uint64_t> shard_bytes;       // of each shard's files
+  std::uint64_t time_ms = 0;               // as the user sees it, and chooses it with --at
+  std::uint64_t begun_ms = 0;              // what was acknowledged before is in the backup
+  ShardGaps gaps;                          // by shard id; empty unless the backup is partial
+  std::vector<std::uint64_t> shard_bytes;  // of each shard's files
 
   std::uint32_t shards() const { return static_cast<std::uint32_t>(shard_bytes.size()); }
   std::uint64_t Bytes() const;
