@@ -65,11 +65,11 @@ TEST(ResponsesTest, EveryWayToWriteADocumentMeansTheSame) {
            plain, utf16, "\xEF\xBB\xBF<?xml version='1.0'?>\r\n" + plain + "\r\n<!-- end -->",
            "<!DOCTYPE Error SYSTEM 'a>b'><?note <a> ?>" + plain,
            "<Error><Code><![CDATA[A]]></Code><Message>x<![CDATA[<&]]>y</Message></Error>",
-           "<Error><!-- <Code>B</Code> --><Code>A</Code><Message>x&#60;<!---->&#x26;y</Message>"
-           "</Error>",
+           ("<Error><!-- <Code>B</Code> --><Code>A</Code><Message>x&#60;<!---->&#x26;y</Message>"
+            "</Error>"),
            "<Error a='>' b=\"/>'\"><Code >\n A\n</Code ><é/><Message>x&lt;&amp;y</Message></Error>",
-           "<s3:Error xmlns:s3='x'><s3:Code>A</s3:Code><s3:Message>x&lt;&amp;y</s3:Message>"
-           "</s3:Error>",
+           ("<s3:Error xmlns:s3='x'><s3:Code>A</s3:Code><s3:Message>x&lt;&amp;y</s3:Message>"
+            "</s3:Error>"),
            "<ErrorResponse>" + plain + "</ErrorResponse>"}) {
     const ErrorDocument error = ParseErrorDocument(xml);
     EXPECT_EQ(error.code, "A") << xml;
