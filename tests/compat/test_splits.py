@@ -1,4 +1,6 @@
 """A partly upgraded cluster splits, and the released command line follows."""
+import subprocess
+
 import release
 from harness import expect, wait_until
 from release import run_cli
@@ -25,9 +27,12 @@ def test_a_mixed_cluster_splits_and_a_released_client_follows(cluster):
     run_cli(cluster, "check", program=release.CLI)
 
 
-def test_the_release_reads_the_backup_of_a_store_that_has_split(cluster):
+def test_the_release_refuses_a_new_backup_and_names_the_cause(cluster):
     cluster.first("auto")
     fill(cluster)
     split(cluster, 0)
     run_cli(cluster, "backup", cluster.path("backup"))
-    run_cli(cluster, "backup", "verify", cluster.path("backup"), program=release.CLI)
+    run_cli(cluster, "backup", "verify", cluster.path("backup"))
+    old = subprocess.run([release.CLI, "backup", "verify", cluster.path("backup")],
+                         capture_output=True, timeout=60, check=False)
+    expect(old.returncode == 1 and b"a newer Decree wrote it" in old.stderr, f"{old}")
