@@ -21,7 +21,7 @@ std::optional<Claim> OwnershipView::Owner() const {
   return owner;
 }
 
-// Only time in which the location was watched counts, so that its outage displaces nobody.
+// Only time in which the location was watched counts, so that its outage displaces no owner.
 bool Ownership::Silence::HasLasted(const SeenHeartbeat& heartbeat,
                                    std::chrono::milliseconds max_credit,
                                    std::chrono::milliseconds now) {

@@ -56,7 +56,7 @@ class Ownership {
   enum class Mode : std::uint8_t {
     kContinue,  // claims only a location that has no other owner
     kSucceed,   // waits until the location was created, and its owner has stopped
-    kTakeOver,  // waits for nobody
+    kTakeOver,  // does not wait
   };
   enum class Action : std::uint8_t {
     kOwn,

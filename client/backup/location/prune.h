@@ -17,7 +17,7 @@ struct Retention {
   // ahead, or the first backup after a long pause, then does not expire all others at once.
   bool unattended = false;
   // Deletes what unfinished backups have stored, however young it is. They fail if they still run,
-  // and the next attempt starts anew. Set it after a backup has failed with kNoSpace.
+  // and the next attempt starts again. Set it after a backup has failed with kNoSpace.
   bool discard_unfinished = false;
 };
 

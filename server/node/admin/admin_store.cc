@@ -104,7 +104,7 @@ void Impl::ChangeStore(AdminCall&& call) {
   });
 }
 
-// Whoever is told that a restore has begun or ended expects every node to refuse or admit clients,
+// After this response, the caller of a restore expects every node to refuse or admit clients,
 // and to know the restored tokens. They come with the map, in the answer to a node's report.
 void Impl::AwaitMap(AdminCall&& call, std::uint64_t version, Instant deadline,
                     AdminResponse answer) {
