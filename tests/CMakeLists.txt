@@ -41,7 +41,8 @@ foreach(target decreed decree decree-plan-sim decree_installable decree_faults s
   endif()
 endforeach()
 
-# What scripts/test.sh builds by default.
-list(REMOVE_ITEM programs fuzz_test model_bugs_test)
+# What scripts/test.sh builds by default: all that the tests declare, but for two slow programs.
+get_property(needs GLOBAL PROPERTY DECREE_TEST_NEEDS)
+list(REMOVE_ITEM needs for_fuzz_test for_model_bugs_test)
 add_custom_target(quick_tests)
-add_dependencies(quick_tests test_processes decree-sim ${programs})
+add_dependencies(quick_tests test_processes decree-sim ${needs})

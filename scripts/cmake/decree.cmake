@@ -196,6 +196,7 @@ endfunction()
 # decree_needs(TEST TARGET...): what `scripts/test.sh -R TEST` builds. The default is everything.
 function(decree_needs test)
   add_custom_target(for_${test})
+  set_property(GLOBAL APPEND PROPERTY DECREE_TEST_NEEDS for_${test})
   if(ARGN)
     add_dependencies(for_${test} ${ARGN})
   endif()
