@@ -53,11 +53,13 @@ Error FailedTo(std::string_view step, const Error& error, bool timed_out) {
   return {error.code(), std::move(detail), error.present()};
 }
 
-// The last read of a slow function gets so little time that even a healthy node seems silent.
+// The last request of a slow function gets so little time that even a healthy node seems silent.
 template <class T>
-Result<T> WithTimeoutHint(Result<T> read, const ReadOptions& options) {
-  if (read || read.error() != Errc::kUnavailable || options.timeout >= kDeadlineMargin) return read;
-  return Error(Errc::kUnavailable, read.error().detail() + kRaiseTimeout);
+Result<T> WithTimeoutHint(Result<T> result, std::chrono::milliseconds timeout) {
+  if (result || timeout >= kDeadlineMargin) return result;
+  const Error& error = result.error();
+  if (error != Errc::kUnavailable && error != Errc::kOutcomeUnknown) return result;
+  return Error(error.code(), error.detail() + kRaiseTimeout);
 }
 
 // A get is cheaper than a MultiGet of one key, and may read the disk on the calling thread.
@@ -110,7 +112,7 @@ void Transaction::Read(std::vector<std::string> keys) {
   bool valid = at_once || !fetches;
   for (std::size_t i = 0; i < keys.size() && read_status_; ++i) {
     if (!found[i] && found[i].error() != Errc::kNotFound) {
-      FailRead("read a key", WithTimeoutHint(found[i], options).error());
+      FailRead("read a key", WithTimeoutHint(found[i], options.timeout).error());
       break;
     }
     if (!found[i]) found[i] = Value{};
@@ -167,7 +169,9 @@ void Transaction::Validate() {
   const WriteBatch checks = ToBatch(/*with_writes=*/false);
   read_status_ = CheckSize(checks);
   if (!read_status_) return;
-  const auto checked = client_.Batch(checks, {.timeout = TimeLeft(), .retry = retry_});
+  const std::chrono::milliseconds timeout = TimeLeft();
+  const auto checked =
+      WithTimeoutHint(client_.Batch(checks, {.timeout = timeout, .retry = retry_}), timeout);
   if (checked) return;
   if (checked.error() == Errc::kPreconditionFailed) return NoteConflict();
   FailRead("check its reads", checked.error());
@@ -237,7 +241,7 @@ Result<ScanPage> Transaction::ScanOnce(ScanOptions& options) {
   for (const auto& [key, write] : writes_) {
     if (!write.value && whole.Contains(key) && request.limit < kMaxScanRows) ++request.limit;
   }
-  Result<ScanPage> stored = WithTimeoutHint(client_.Scan(request), request.read);
+  Result<ScanPage> stored = WithTimeoutHint(client_.Scan(request), request.read.timeout);
   if (!stored) return stored;
 
   const auto in_order = [order = ScanOrder{options.reverse}](const Row& a, const Row& b) {
@@ -357,7 +361,9 @@ std::optional<Status> Transaction::RunOnce(const Function& function) {
   if (!returned) return returned;
   const WriteBatch batch = ToBatch(/*with_writes=*/true);
   if (Status size = CheckSize(batch); !size || batch.empty()) return size;
-  const auto committed = client_.Batch(batch, {.timeout = TimeLeft(), .retry = retry_});
+  const std::chrono::milliseconds timeout = TimeLeft();
+  const auto committed =
+      WithTimeoutHint(client_.Batch(batch, {.timeout = timeout, .retry = retry_}), timeout);
   if (committed) return Status();
   if (committed.error() == Errc::kPreconditionFailed) return std::nullopt;
   return Status(FailedTo("commit", committed.error(), RanOutOfTime(committed.error())));
