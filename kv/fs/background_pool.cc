@@ -5,12 +5,14 @@
 #include <sys/prctl.h>
 
 #include <algorithm>
+#include <chrono>
 #include <optional>
 #include <system_error>
 #include <utility>
 
 #include "kv/base/check.h"
 #include "kv/base/host_process.h"
+#include "kv/fs/idle_release.h"
 
 namespace decree::store {
 namespace {
@@ -22,6 +24,22 @@ thread_local const BackgroundPool* running_here = nullptr;  // whose thread this
 void UseBatchPolicy(std::thread& thread) {
   const sched_param none{};
   pthread_setschedparam(thread.native_handle(), SCHED_BATCH, &none);
+}
+
+// The results of a job are freed soon after it, and cached blocks and memtables later. A busy
+// thread never waits so long, and so keeps its memory for the next job.
+template <class Predicate>
+void WaitAndRelease(std::condition_variable& wake, std::unique_lock<std::mutex>& lock,
+                    Predicate woken) {
+  if (void (*const release)() = release_thread_memory) {
+    for (const int pause_ms : {2, 10, 50, 250, 1250}) {
+      if (wake.wait_for(lock, std::chrono::milliseconds(pause_ms), woken)) return;
+      lock.unlock();
+      release();
+      lock.lock();
+    }
+  }
+  wake.wait(lock, woken);
 }
 
 }  // namespace
@@ -172,7 +190,7 @@ void BackgroundPool::Run() {
     while (jobs_.empty()) {
       if (stopping_) return;
       idle_.push_back(&wake);
-      wake.wait(lock, [&] { return std::ranges::find(idle_, &wake) == idle_.end(); });
+      WaitAndRelease(wake, lock, [&] { return std::ranges::find(idle_, &wake) == idle_.end(); });
     }
     Job job = std::move(jobs_.front());
     jobs_.pop_front();

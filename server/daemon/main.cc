@@ -14,6 +14,7 @@
 
 #include "kv/base/cluster_name.h"
 #include "kv/fs/file_limit.h"
+#include "kv/fs/idle_release.h"
 #include "server/daemon/config.h"
 #include "server/daemon/daemon_log.h"
 #include "server/daemon/orphaned_locks.h"
@@ -84,6 +85,7 @@ void TuneAllocator([[maybe_unused]] std::uint64_t memory_bytes) {
   constexpr long kLongReleaseDelayMs = 2000;
   const bool large = memory_bytes >= kMinMemoryForLargePages;
   if (!large && memory_bytes >= kMinMemoryForDelayedRelease) return;
+  if (!large) store::release_thread_memory = [] { mi_collect(/*force=*/false); };
   [[maybe_unused]] const long delay_ms = large ? kLongReleaseDelayMs : 0;
 #if MI_MALLOC_VERSION >= 212
   mi_option_set_default(mi_option_purge_delay, delay_ms);

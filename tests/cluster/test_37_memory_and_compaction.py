@@ -17,17 +17,25 @@ def _call(node, method, target, body=None):
     return answer
 
 
+def _require_mimalloc(node):
+    if "libmimalloc" not in Path(f"/proc/{node.process.pid}/maps").read_text():
+        raise Skipped("resident memory depends on the allocator, and this build has another one")
+
+
+def _peak_mib(node):
+    status = Path(f"/proc/{node.process.pid}/status").read_text()
+    return int(re.search(r"VmHWM:\s*(\d+)", status)[1]) >> 10
+
+
 def test_large_requests_wait_and_memory_stays_within_the_budget(cluster):
     node = cluster.first(16, "--memory", "256MiB")
-    process = Path(f"/proc/{node.process.pid}")
-    if "libmimalloc" not in (process / "maps").read_text():
-        raise Skipped("resident memory depends on the allocator, and this build has another one")
+    _require_mimalloc(node)
     value = random.randbytes(1 << 20)
     with futures.ThreadPoolExecutor(128) as pool:
         list(pool.map(lambda i: _call(node, "PUT", kv(f"key{i}") + "?", value), range(256)))
         read = pool.map(lambda i: _call(node, "GET", kv(f"key{i}") + "?").body == value, range(256))
         expect(all(read), "a value changed")
-    peak_mib = int(re.search(r"VmHWM:\s*(\d+)", (process / "status").read_text())[1]) >> 10
+    peak_mib = _peak_mib(node)
     expect(peak_mib <= 320, f"the peak was {peak_mib} MiB")
     metrics = node.call("GET", "/metrics").body.decode()
     expect(f"\ndecree_memory_budget_bytes {256 << 20}\n" in metrics, "the budget is not reported")
@@ -67,3 +75,19 @@ def test_compact_reclaims_space_on_every_replica(cluster):
     judge.answer(second, "get", "/v1/admin/compact/{id}",
                  f"/v1/admin/compact/{judge.answer(first, 'get', '/v1/admin/compact')['id']}")
     judge.answer(second, "post", "/v1/admin/compact", body=b'{"shard":0}', status="202")
+
+
+def test_idle_threads_keep_no_memory_after_large_scans(cluster):
+    node = cluster.first(16, "--memory", "128MiB")
+    _require_mimalloc(node)
+    for first in range(0, 12_000, 500):
+        _call(node, "POST", "/v1/batch?", json.dumps({"ops": [
+            {"op": "put", "key": f"{number:06}", "value": random.randbytes(2000).hex()}
+            for number in range(first, first + 500)]}))
+    for reverse in ("false", "true") * 2:
+        page = {"cursor": "", "complete": False}
+        while not page["complete"]:
+            page = _call(node, "GET",
+                         f"/v1/kv?limit=5000&reverse={reverse}&cursor={page['cursor']}&").json()
+    peak_mib = _peak_mib(node)
+    expect(peak_mib <= 128, f"the peak was {peak_mib} MiB")
