@@ -133,6 +133,14 @@ TEST_F(OwnerTest, AFormerOwnersLateCommitFailsAndIsNotTheNewest) {
   EXPECT_EQ(repository_.Choose(successor.time_ms - 1).value().id.generation, 1);
 }
 
+TEST_F(OwnerTest, TheLaterBackupIsTheNewestAfterARestoreHasChangedTheOwnersStore) {
+  for (const std::uint64_t store : {5, 9, 2}) {
+    const BackupId id = Commit(new_, {.cluster = 1, .store = {store, 1}});
+    EXPECT_EQ(repository_.Choose({}).value().id, id);
+    Wait(kMinuteMs);
+  }
+}
+
 TEST_F(OwnerTest, TakingOverStoresOnlyAnIndexAndCanBeRepeated) {
   const BackupIndex restored =
       BackUp(repository_, old_, {.cluster = 1, .store = {1, 0, "settings"}}).value();

@@ -88,10 +88,11 @@ Result<BackupListing> Repository::ListBackups() const {
       listing.foreign.push_back(ToUtf8(object.name));
     }
   }
-  if (DECREE_BUG(BACKUPS_SORT_BY_TIME_ALONE)) {
-    std::ranges::sort(listing.backups, std::greater(),
-                      [](const ListedBackup& backup) { return backup.id.order_ms; });
-  }
+  // The names sort by store within a generation, and a restore can change the owner's store.
+  std::ranges::stable_sort(listing.backups, std::greater(), [](const ListedBackup& backup) {
+    const BackupId& id = backup.id;
+    return std::pair(DECREE_BUG(BACKUPS_SORT_BY_TIME_ALONE) ? 0 : id.generation, id.order_ms);
+  });
   if (listing.backups.empty() && !listing.foreign.empty()) {
     return Error(Errc::kCorruption, name() + " holds no backup, but other objects such as " +
                                         listing.foreign.front() + "; choose another path");
