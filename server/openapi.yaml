@@ -941,6 +941,37 @@ paths:
         '200': {$ref: '#/components/responses/StoreChanged'}
         '400': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/store:shutdown:
+    post:
+      tags: [cluster]
+      operationId: shutDown
+      summary: Make the store read-only for a last backup, or record that backup
+      description: >-
+        Nodes with `--backup-to` call this when their stop ends a quorum. The response is sent once all
+        live nodes know the change. The shutdown ends when every group has a quorum of nodes that are
+        not stopping.
+      parameters: [{$ref: '#/components/parameters/timeout'}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                saved: {type: integer, description: The number of the request after which a backup has begun and succeeded}
+      responses:
+        '200':
+          description: The change is recorded
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [number, shutdown]
+                properties:
+                  number: {type: integer, description: 'The number of this request, or 0 with saved'}
+                  shutdown: {$ref: '#/components/schemas/Shutdown'}
+        '409': {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/admin/tokens/{id}:
     parameters: [{$ref: '#/components/parameters/tokenName'}, {$ref: '#/components/parameters/timeout'}]
     put:
@@ -1475,8 +1506,8 @@ components:
                 description: Absent for an alarm about a move or differing replicas
                 x-extensible-enum: [all_shards_majority, all_shards_unmet, backup_prune_failed, backup_stale,
                                     certificate_expiry, clock_skew, disk_full, disk_slow,
-                                    link_down, link_slow, node_slow, node_unreachable, node_unsteady, replica_damaged,
-                                    replica_stuck, shard_limit, snapshot_limit, zone_majority]
+                                    link_down, link_slow, node_slow, node_unreachable, node_unsteady, read_only,
+                                    replica_damaged, replica_stuck, shard_limit, snapshot_limit, zone_majority]
               limit: {type: string, description: 'For `shard_limit` and `snapshot_limit`, the name of the limit'}
               node: {type: [integer, 'null']}
               reason: {type: string}
@@ -1670,7 +1701,7 @@ components:
           type: string
           description: >-
             One of bootstrap, settings, plan_execute, token_set, token_drop; restore_begin, restore_end,
-            backups_on, backups_off; node_join, node_update
+            backups_on, backups_off, shutdown, shutdown_end; node_join, node_update
             (the outcome lists the changes), node_up, node_dead, node_drain, node_drained, format_level,
             node_remove, node_maintain; disk_drain, disk_undrain, disk_remove;
             move_ followed by a stage, move_cancel, move_pause,
@@ -1774,13 +1805,18 @@ components:
         every_ms: {type: integer}
         time: {type: integer, description: Time of the last scheduled backup in Unix milliseconds; 0 if there was none}
         content: {type: string, description: A digest by which a stop recognizes that nothing has changed since}
+    Shutdown:
+      type: string
+      enum: [none, read_only, saved]
+      description: Unless it is none, stopped nodes have ended a quorum and the store refuses writes. With saved, a backup holds all of them.
     Store:
       type: object
-      required: [id, generation, restore, schedule, settings]
+      required: [id, generation, restore, shutdown, schedule, settings]
       properties:
         id: {type: string, description: '16 hex digits, which stay the same through every restore'}
         generation: {type: integer, description: Each restore starts a later one}
         restore: {$ref: '#/components/schemas/Restore'}
+        shutdown: {$ref: '#/components/schemas/Shutdown'}
         schedule:
           oneOf: [{$ref: '#/components/schemas/BackupSchedule'}, {type: 'null'}]
         settings: {type: string, description: 'The settings as a backup holds them, in base64'}

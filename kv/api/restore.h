@@ -1,5 +1,6 @@
-// What nodes and shards know of a whole restore (docs/internals/backups.md). The placement group
-// holds the fact. It numbers each attempt, and the shards refuse the writes of a replaced one.
+// What nodes and shards know of a whole restore and of a shutdown (docs/internals/backups.md). The
+// placement group holds both facts. It numbers each attempt at a restore, and the shards refuse the
+// writes of a replaced one.
 #pragma once
 
 #include <array>
@@ -23,17 +24,29 @@ enum class RestorePhase : std::uint8_t {
 inline constexpr std::array<std::string_view, 5> kRestorePhaseNames{"none", "pending", "restoring",
                                                                     "done", "abandoned"};
 
-// The part of the fact that the shard map carries to every node.
+// A clean stop that leaves a group without its quorum makes the last possible backup. Until the
+// quorum returns, the other shards must then acknowledge no write.
+enum class ShutdownPhase : std::uint8_t {
+  kNone,
+  kReadOnly,
+  kSaved,  // still read-only, and a backup holds every acknowledged write
+  kMax = kSaved
+};
+
+inline constexpr std::array<std::string_view, 3> kShutdownPhaseNames{"none", "read_only", "saved"};
+
+// The part of the facts that the shard map carries to every node.
 struct StoreStatus {
   std::uint64_t id = 0;  // 0: the cluster's, because the store was not restored
   std::uint64_t generation = 0;
   RestorePhase restore = RestorePhase::kNone;
+  ShutdownPhase shutdown = ShutdownPhase::kNone;
 
   bool admits_clients() const {
     return restore != RestorePhase::kPending && restore != RestorePhase::kRestoring;
   }
   bool operator==(const StoreStatus&) const = default;
-  DECREE_FIELDS(id, generation, restore)
+  DECREE_FIELDS(id, generation, restore, shutdown)
 };
 
 // Attempts have even numbers from this one on. A kSkip whose `value` is such a number fences all

@@ -525,6 +525,16 @@
       "a restorer that was paused after its checks begins in a store that serves")                \
   BUG(STOP_SAVES_NOTHING, "test", "client/backup/schedule/last_backup.cc",                        \
       "the last node stops without a backup of its unsaved writes")                               \
+  BUG(SHUTDOWN_ACCEPTS_WRITES, "test", "server/node/worker/request_dispatcher.cc",                \
+      "the shards that keep a quorum accept writes after the last backup (B6)")                   \
+  BUG(SHUTDOWN_ACKNOWLEDGES_LATE, "test", "server/node/worker/request_dispatcher.cc",             \
+      "a write that was under way is acknowledged after the last backup has begun (B6)")          \
+  BUG(SHUTDOWN_ENDS_WITHOUT_QUORUM, "test", "server/node/admin/stop_check.cc",                    \
+      "the store takes writes again while it cannot make a backup (B6)")                          \
+  BUG(OLD_BACKUP_SAVES_SHUTDOWN, "test", "rebalance/placement/placement_store.cc",                \
+      "the backup of an earlier shutdown counts for a later one (B6)")                            \
+  BUG(FULL_LOCATION_NOT_PRUNED, "test", "client/backup/schedule/timetable.cc",                    \
+      "only a successful backup is followed by a prune (B6)")                                     \
   BUG(NEW_LEADER_RAISES_BACKUP_ALARM, "test", "server/node/control/state/backup_monitor.cc",      \
       "a new placement leader calls the backups stale before it has listed them")                 \
   BUG(BACKUP_FLAG_DROPPED, "test", "server/node/placement/report_changes.cc",                     \

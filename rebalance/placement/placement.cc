@@ -67,6 +67,12 @@ void Describe(const SetBackupSchedule& change, DecreeRecord& record) {
   record.kind = change.location.empty() ? "backups_off" : "backups_on";
   record.reason = change.location;
 }
+void Describe(const SetShutdown& change, DecreeRecord& record) {
+  record.kind = change.phase == ShutdownPhase::kNone ? "shutdown_end" : "shutdown";
+  record.reason = change.phase == ShutdownPhase::kNone    ? "every group has a quorum again"
+                  : change.phase == ShutdownPhase::kSaved ? "a backup holds every write"
+                                                          : "a stopping node ends a quorum";
+}
 void Describe(const JoinAtLevel& change, DecreeRecord& record) { Describe(change.join, record); }
 void Describe(const RaiseFormatLevel& change, DecreeRecord& record) {
   record.kind = "format_level";
@@ -273,11 +279,18 @@ CommandResult PlacementState::Apply(Slot slot, WallMs time_ms, const PlacementCo
   if (schedule && schedule->location == backup_schedule_.location) {
     return On(*schedule, {slot, time_ms});
   }
+  // Nor for each node that joins a shutdown.
+  const bool shuts_down = store_.status.shutdown != ShutdownPhase::kNone;
+  const auto* shutdown = std::get_if<SetShutdown>(&command.change);
+  if (shutdown && shuts_down && shutdown->phase == ShutdownPhase::kReadOnly) {
+    return On(*shutdown, {slot, time_ms});
+  }
   DecreeRecord record;
   record.slot = slot.value;
   record.time_ms = time_ms;
   record.proposer = command.proposer;
   const Moment now{slot, time_ms};
+  const std::string saved_settings = shuts_down ? SaveSettings(/*with_tokens=*/true) : "";
   CommandResult result = std::visit(
       [&](const auto& change) {
         Describe(change, record);
@@ -289,6 +302,8 @@ CommandResult PlacementState::Apply(Slot slot, WallMs time_ms, const PlacementCo
         return On(change, now);
       },
       command.change);
+  // Operators may need these changes during a shutdown, but its last backup lacks them.
+  if (shuts_down && SaveSettings(/*with_tokens=*/true) != saved_settings) RestartShutdown(now);
   // F2: an older node may have joined just before. It ignores this command, and its rows must
   // remain equal to ours.
   if (std::holds_alternative<RaiseFormatLevel>(command.change) && result.code != Errc::kOk) {

@@ -158,6 +158,9 @@ class PlacementState {
   CommandResult On(const BeginRestore& change, const Moment& now);
   CommandResult On(const EndRestore& change, const Moment& now);
   CommandResult On(const SetBackupSchedule& change, const Moment& now);
+  CommandResult On(const SetShutdown& change, const Moment& now);
+  void SetShutdownPhase(ShutdownPhase phase, const Moment& now);
+  void RestartShutdown(const Moment& now);
   CommandResult RestoreSettings(const std::string& encoded, const Moment& now);
   void SetRestorePhase(RestorePhase phase, const Moment& now);
   void PlaceFirstReplicas();

@@ -241,7 +241,7 @@ using PlacementChange =
                  FollowLog, SetToken, DropToken, BootstrapAtLevel, JoinAtLevel, RaiseFormatLevel,
                  NoteComparison, ChangeLevel3Settings, StartSplit, SetSplitWaits, Founding,
                  ChangeLevel5Settings, SetDiskUse, MonitorHistory, BootstrapToRestore, BeginRestore,
-                 EndRestore, SetBackupSchedule>;
+                 EndRestore, SetBackupSchedule, SetShutdown>;
 struct PlacementCommand {
   NodeId proposer;
   PlacementChange change;

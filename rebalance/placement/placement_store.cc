@@ -1,4 +1,5 @@
-// The fact of a restore, the schedule of backups, and the settings that travel in a backup.
+// The facts of a restore and a shutdown, the schedule of backups, and the settings that travel in a
+// backup.
 #include <algorithm>
 #include <utility>
 
@@ -129,6 +130,39 @@ CommandResult PlacementState::On(const SetBackupSchedule& change, const Moment& 
   }
   record.every_ms = change.every_ms;
   TouchBackupSchedule();
+  if (change.location.empty()) SetShutdownPhase(ShutdownPhase::kNone, now);
+  return Accept();
+}
+
+void PlacementState::SetShutdownPhase(ShutdownPhase phase, const Moment& now) {
+  if (std::exchange(store_.status.shutdown, phase) == phase) return;
+  TouchStore();
+  TouchMap(now);
+}
+
+// No backup that has begun by now counts for it.
+void PlacementState::RestartShutdown(const Moment& now) {
+  store_.first_shutdown = now.slot.value;
+  TouchStore();
+  SetShutdownPhase(ShutdownPhase::kReadOnly, now);
+}
+
+CommandResult PlacementState::On(const SetShutdown& change, const Moment& now) {
+  const bool serves = store_.status.shutdown == ShutdownPhase::kNone;
+  if (change.phase == ShutdownPhase::kReadOnly) {
+    if (serves) RestartShutdown(now);
+    store_.last_shutdown = now.slot.value;
+    TouchStore();
+    return Accept(store_.last_shutdown);
+  }
+  if (serves) return Accept();
+  const bool outdated = change.phase == ShutdownPhase::kSaved
+                            ? change.number < store_.first_shutdown
+                            : change.number != store_.last_shutdown;
+  if (outdated && !DECREE_BUG(OLD_BACKUP_SAVES_SHUTDOWN)) {
+    return Refuse(Errc::kConflict, "the store has changed during its shutdown");
+  }
+  SetShutdownPhase(change.phase, now);
   return Accept();
 }
 

@@ -1,5 +1,5 @@
-// The placement group's records of restores and scheduled backups, and their commands. Format
-// level 8; docs/internals/backups.md has the rules.
+// The placement group's records of restores, shutdowns and scheduled backups, and their commands.
+// Format level 8; docs/internals/backups.md has the rules.
 #pragma once
 
 #include <cstdint>
@@ -18,8 +18,12 @@ struct StoreRecord {
   std::uint64_t attempt = 0;
   std::string backup;      // identifies the one of the last restore
   bool automatic = false;  // --restore-if-new has begun that restore, and so may resume it
+  // Each request for a shutdown gets its slot as a number. A backup counts for the shutdown only if
+  // it began after a request whose number is at least `first_shutdown`.
+  std::uint64_t first_shutdown = 0;
+  std::uint64_t last_shutdown = 0;
   bool operator==(const StoreRecord&) const = default;
-  DECREE_FIELDS(status, attempt, backup, automatic)
+  DECREE_FIELDS(status, attempt, backup, automatic, first_shutdown, last_shutdown)
 };
 
 struct BackupScheduleRecord {
@@ -57,6 +61,14 @@ struct SetBackupSchedule {
   std::uint64_t backup_time_ms = 0;
   std::uint64_t content = 0;
   DECREE_FIELDS(location, every_ms, backup_time_ms, content)
+};
+
+// kReadOnly begins a shutdown or joins it, and answers with the request's number in `version`.
+// kSaved names such a number. kNone ends the shutdown, unless a request has followed `number`.
+struct SetShutdown {
+  ShutdownPhase phase = ShutdownPhase::kNone;
+  std::uint64_t number = 0;
+  DECREE_FIELDS(phase, number)
 };
 
 }  // namespace decree::rebalance

@@ -10,6 +10,8 @@
 namespace decree {
 namespace {
 
+constexpr std::chrono::seconds kWorkerTimeout{1};  // a failed node never answers
+
 class NodeBackupHost final : public bulk::BackupHost {
  public:
   explicit NodeBackupHost(net::Server& server)
@@ -25,6 +27,7 @@ class NodeBackupHost final : public bulk::BackupHost {
 
   ClusterId cluster() const override { return cluster_; }
   NodeId node() const override { return node_; }
+  StoreStatus store() const override { return Ask(&node::NodeCore::store, StoreStatus()); }
   bool HasPeers() const override { return Ask(&node::NodeCore::HasPeers, false); }
   bool LeadsPlacement() const override { return Ask(&node::NodeCore::LeadsPlacement, false); }
   bool AwaitsRestore() const override { return Ask(&node::NodeCore::awaits_restore, true); }
@@ -35,7 +38,7 @@ class NodeBackupHost final : public bulk::BackupHost {
     WithCore([&](node::NodeCore& core) {
       core.RefuseClients(grace, [drained] { drained->set_value(); });
     });
-    done.wait_for(grace);
+    done.wait_for(grace + kWorkerTimeout);
   }
 
   Client NewClient() const override {
@@ -59,9 +62,9 @@ class NodeBackupHost final : public bulk::BackupHost {
   void WithCore(const std::function<void(node::NodeCore&)>& use) const {
     gate_->Enter([&](const NodeGate::Access& /*access*/) { use(server_.core()); });
   }
-  template <class Question>
-  bool Ask(Question question, bool if_gone) const {
-    bool answer = if_gone;
+  template <class Question, class Answer>
+  Answer Ask(Question question, Answer if_gone) const {
+    Answer answer = if_gone;
     WithCore([&](const node::NodeCore& core) { answer = (core.*question)(); });
     return answer;
   }

@@ -386,6 +386,7 @@ Status Server::Impl::MakeCore() {
   for (const auto& disk : disks) all.push_back(disk.get());
   core = std::make_unique<node::NodeCore>(std::move(config), runtime.executors(), peers, all);
   peers.SetDoor(core.get());
+  guard->SetRestoreFlag(core->awaits_restore());
   return {};
 }
 

@@ -1,13 +1,11 @@
-// A golden trace of the decisions of Ownership. DECREE_REWRITE_GOLDEN=1 rewrites it; review the
-// change as a diff.
+// A golden trace of the decisions of Ownership.
 #include <gtest/gtest.h>
 
 #include <array>
-#include <cstdlib>
-#include <fstream>
 #include <sstream>
 
 #include "client/backup/location/ownership.h"
+#include "tests/support/golden_trace.h"
 
 namespace decree::bulk::test {
 namespace {
@@ -117,12 +115,7 @@ TEST_F(OwnershipTraceTest, DecidesAsRecorded) {
   TraceBackups();
   TraceSuccessors();
   TraceRivals();
-  const std::string path = DECREE_TESTDATA "/ownership_trace.txt";
-  // NOLINTNEXTLINE(concurrency-mt-unsafe): the test has one thread
-  if (std::getenv("DECREE_REWRITE_GOLDEN") != nullptr) std::ofstream(path) << trace_.str();
-  std::ostringstream recorded;
-  recorded << std::ifstream(path).rdbuf();
-  EXPECT_EQ(trace_.str(), recorded.str());
+  ExpectGoldenTrace(DECREE_TESTDATA "/ownership_trace.txt", trace_.str());
 }
 
 }  // namespace

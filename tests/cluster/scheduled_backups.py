@@ -3,6 +3,7 @@ import json
 import os
 import re
 import shutil
+import signal
 import subprocess
 import time
 
@@ -89,3 +90,39 @@ def all_records(cluster):
     done = cluster.cli("--timeout", "60s", "export", "--format", "jsonl", "-")
     expect(done.returncode == 0, f"export: {done.stderr!r}")
     return {record["key"]: record["value"] for record in map(json.loads, done.stdout.splitlines())}
+
+
+def created_location(cluster, every="5m"):
+    url = f"file://{cluster.path('backups')}"
+    run_at_location(cluster, {}, "backups", "init", url)
+    schedule(cluster, url, every=every, restore=True)
+    return url
+
+
+def succeed(cluster, *arguments, node=None):
+    done = cluster.cli("--timeout", "60s", *arguments, node=node, seconds=120)
+    expect(done.returncode == 0, f"{done}")
+    return done.stdout.decode()
+
+
+def ready_node(cluster, shards=1):
+    node = cluster.first(shards)
+    await_ready([node])
+    return node
+
+
+def stop_and_delete(*nodes):
+    for node in nodes:
+        node.process.send_signal(signal.SIGTERM)
+    for node in nodes:
+        expect(node.ended() == 0, node.log())
+        shutil.rmtree(node.folder)
+
+
+def why_unready(node):
+    answer = node.call("GET", "/readyz")
+    return answer.body.decode() if answer.status == 503 else ""
+
+
+def store_of(node):
+    return node.get_json("/v1/admin/store")

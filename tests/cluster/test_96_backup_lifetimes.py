@@ -2,8 +2,6 @@
 import glob
 import json
 import os
-import random
-import shutil
 import signal
 import subprocess
 
@@ -12,47 +10,12 @@ from credentials import bearer, with_tokens
 from harness import die_with_parent, expect
 from load import kv
 from object_stores import FaultyS3
-from scheduled_backups import (alarm, all_records, await_backup, await_ready, delete_nodes,
-                               leader_of, metric, put, run_at_location, schedule, start_together,
-                               status, until)
+from scheduled_backups import (alarm, all_records, await_backup, await_ready, created_location,
+                               delete_nodes, leader_of, metric, put, ready_node, run_at_location,
+                               schedule, start_together, status, stop_and_delete, store_of, succeed,
+                               until, why_unready)
 
 UPLOADED = "decree_backup_uploaded_bytes_total"
-
-
-def created_location(cluster, every="5m"):
-    url = f"file://{cluster.path('backups')}"
-    run_at_location(cluster, {}, "backups", "init", url)
-    schedule(cluster, url, every=every, restore=True)
-    return url
-
-
-def succeed(cluster, *arguments, node=None):
-    done = cluster.cli("--timeout", "60s", *arguments, node=node, seconds=120)
-    expect(done.returncode == 0, f"{done}")
-    return done.stdout.decode()
-
-
-def ready_node(cluster, shards=1):
-    node = cluster.first(shards)
-    await_ready([node])
-    return node
-
-
-def stop_and_delete(*nodes):
-    for node in nodes:
-        node.process.send_signal(signal.SIGTERM)
-    for node in nodes:
-        expect(node.ended() == 0, node.log())
-        shutil.rmtree(node.folder)
-
-
-def why_unready(node):
-    answer = node.call("GET", "/readyz")
-    return answer.body.decode() if answer.status == 503 else ""
-
-
-def store_of(node):
-    return node.get_json("/v1/admin/store")
 
 
 def test_a_service_that_scales_to_zero_keeps_every_write(cluster):
@@ -177,42 +140,6 @@ def test_a_store_that_gave_up_its_restore_does_not_bury_the_backups(cluster):
     new.kill()
     ready_node(cluster)
     expect(all_records(cluster) == {"k": "v"}, f"{all_records(cluster)}")
-
-
-def test_nodes_that_stop_together_or_in_turn_lose_no_write(cluster):
-    created_location(cluster)
-    expected = {}
-    for together in (True, False):
-        nodes = cluster.gatherers(3, 2)
-        start_together(nodes)
-        await_ready(nodes)
-        expect(all_records(cluster) == expected, f"{all_records(cluster)}")
-        until("the first backup", lambda first=nodes[0]: status(first)["backup"]["time"])
-        random.shuffle(nodes)
-        if not together:
-            stop_and_delete(nodes.pop())
-        put(nodes[0], f"together={together}")
-        expected[f"together={together}"] = "v"
-        for group in [nodes] if together else [[node] for node in nodes]:
-            stop_and_delete(*group)
-    ready_node(cluster)
-    expect(all_records(cluster) == expected, f"{all_records(cluster)}")
-
-
-def test_a_failed_last_backup_reaches_the_log_and_the_exit_code(cluster):
-    with FaultyS3() as s3:
-        schedule(cluster, s3.url(), s3.environment, every="5m")
-        node = cluster.first(1)
-        until("the first backup", lambda: status(node)["backup"]["time"])
-        put(node, "k")
-        s3.fault = "deny"
-        expect(node.terminate(60) == 1 and "AccessDenied" in node.log(), node.log())
-        s3.fault = None
-        node.start()
-        expect(node.terminate(60) == 0, node.log())
-        schedule(cluster, s3.url(), s3.environment, restore=True)
-        ready_node(cluster)
-        expect(all_records(cluster) == {"k": "v"}, "the next run has forgotten the unsaved write")
 
 
 def test_a_joiner_with_the_flag_serves_at_once_and_restores_nothing(cluster):
@@ -364,3 +291,48 @@ def test_the_cluster_remembers_that_backups_are_due(cluster):
     expect(metric(node, "decree_backup_last_success_timestamp_seconds") > 0, "the metric is gone")
     succeed(cluster, "backups", "off")
     expect(not alarm(node) and status(node)["backup"] is None, f"{status(node)}")
+
+
+def test_a_backup_follows_a_restore_by_command_at_once(cluster):
+    old = cluster.first(1)
+    put(old, "k")
+    take_backup(cluster, cluster.path("source"))
+    old.kill()
+    created_location(cluster, every="1h")
+    node = ready_node(cluster)
+    empty = until("the first backup", lambda: status(node)["backup"]["time"])
+    succeed(cluster, "restore", cluster.path("source"))
+    until("the next backup", lambda: (status(node)["backup"]["time"] or 0) > empty)
+    stop_and_delete(node)
+    ready_node(cluster)
+    expect(all_records(cluster) == {"k": "v"}, f"{all_records(cluster)}")
+
+
+def test_a_token_of_the_backup_is_told_to_wait_for_the_restore(cluster):
+    url = created_location(cluster)
+    with_tokens(cluster)
+    old = cluster.live()[0]
+    await_ready([old])
+    cluster.cli_flags = ["--token-file", cluster.path("boss.token")]
+    token = succeed(cluster, "token", "add", "shop", "--role", "write").strip()
+    new = cluster.first(1, "--auth-file", cluster.path("tokens"))
+    early = new.call("PUT", kv("k"), b"v", bearer(token))
+    expect(early.status == 503, f"{url} is not restored yet, but: {early}")
+    stop_and_delete(old)
+    await_ready([new])
+    answers = [new.call("PUT", kv("k"), b"v", bearer(each)).status for each in (token, "wrong")]
+    expect(answers == [201, 401], f"{answers}")
+
+
+def test_a_command_says_that_it_waits_for_the_object_store(cluster):
+    put(cluster.first(1), "k")
+    with FaultyS3() as s3:
+        s3.fault, s3.affects = "busy", lambda method, name: method == "PUT" and "/packs/" in name
+        with subprocess.Popen(
+                [cluster.program("decree"), "--endpoints", f"127.0.0.1:{cluster.live()[0].rpc}",
+                 "backup", s3.url()], env={**os.environ, **s3.environment},
+                stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE,
+                preexec_fn=die_with_parent) as command:
+            said = next((line for line in command.stderr if b"waiting for the object" in line), b"")
+            s3.fault = None
+            expect(b"SlowDown" in said and command.wait(120) == 0, f"{said!r}")

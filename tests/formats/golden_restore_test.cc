@@ -1,4 +1,4 @@
-// What format level 8 stores about restores and the schedule of backups.
+// What format level 8 stores about restores, shutdowns and the schedule of backups.
 #include "rebalance/placement/placement.h"
 #include "tests/formats/golden_file.h"
 
@@ -26,6 +26,7 @@ TEST(GoldenRestoreTest, CommandsRowsAndSavedSettingsStayTheSame) {
   apply("BeginRestore", BeginRestore{state.store().attempt, "monday", true});
   apply("EndRestore", EndRestore{state.store().attempt, true, 55, 3, settings});
   apply("SetBackupSchedule", SetBackupSchedule{"file:///a", 300'000, 77, 5});
+  apply("SetShutdown", SetShutdown{ShutdownPhase::kReadOnly});
   expect("ShardMap", Encode(state.Map()));
   for (const auto& [key, value] : state.TakeChangedRows()) {
     if (key == "po" || key == "pb") expect("Row-" + key, *value);

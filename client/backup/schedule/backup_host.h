@@ -12,6 +12,7 @@
 #include "decree/client.h"
 #include "decree/log.h"
 #include "kv/api/backup_state.h"
+#include "kv/api/restore.h"
 
 namespace decree::bulk {
 
@@ -41,10 +42,12 @@ class BackupHost {
 
   virtual ClusterId cluster() const = 0;
   virtual NodeId node() const = 0;
+  virtual StoreStatus store() const = 0;  // as of the node's shard map
   virtual bool HasPeers() const = 0;
   virtual bool LeadsPlacement() const = 0;
   virtual bool AwaitsRestore() const = 0;
-  // For good. Blocks until the requests under way have ended, or `grace` is over.
+  // For good. Blocks until the requests under way have ended, or `grace` is over. A sole node
+  // then acknowledges no further write.
   virtual void RefuseClients(std::chrono::milliseconds grace) = 0;
 
   // The node serves both while it refuses other clients.

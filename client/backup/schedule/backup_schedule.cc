@@ -13,14 +13,12 @@
 namespace decree::bulk {
 namespace {
 
-constexpr std::chrono::milliseconds kFirstBackupRetry = std::chrono::seconds(1);
-constexpr std::chrono::milliseconds kMaxBackupRetry = std::chrono::minutes(5);
 constexpr std::chrono::milliseconds kMinSlowBackup = std::chrono::seconds(5);
-constexpr std::chrono::milliseconds kPruneInterval = std::chrono::days(1);
-// A prune reads every index, so one that has found a problem is not repeated after each backup.
-constexpr std::chrono::milliseconds kMaxPruneRetry = std::chrono::hours(1);
-constexpr int kBackupsPerPruneRetry = 12;
 constexpr std::chrono::milliseconds kRecordTimeout = std::chrono::seconds(2);
+
+Timetable::Time MonotonicNow() {
+  return std::chrono::floor<Timetable::Time>(std::chrono::steady_clock::now().time_since_epoch());
+}
 
 // The nodes serve the schedule during a restore, so its cut could hold half of one.
 Status CheckNoRestoreSince(const Client& db, const RestoreFact& before) {
@@ -33,6 +31,9 @@ Status CheckNoRestoreSince(const Client& db, const RestoreFact& before) {
 }
 
 }  // namespace
+
+BackupSchedule::BackupSchedule(BackupHost& host, const ScheduleOptions& options)
+    : host_(host), options_(options), started_ms_(WallMsNow()), timetable_(options.every) {}
 
 Status BackupSchedule::Attempt(std::chrono::milliseconds slow_after,
                                const std::function<Status(const objects::Location&)>& job) {
@@ -107,31 +108,30 @@ Result<LocationBackupReport> BackupSchedule::BackUp(const Repository& repository
 }
 
 std::chrono::milliseconds BackupSchedule::Step() {
-  const Clock::time_point started = Clock::now();
-  if (!recorded_) Record(0, 0);
-  std::chrono::milliseconds wait{0};
-  // The alarm comes two intervals after a backup was due, and should have a cause by then.
-  const std::chrono::milliseconds slow_after = std::max(2 * options_.every, kMinSlowBackup);
-  const Status done = Attempt(slow_after, [&](const objects::Location& location) -> Status {
-    const auto repository = Repository::Open(location, objects::Access::kCreate);
-    if (!repository) return repository.error();
-    const auto next = BackUpIfDue(*repository);
-    if (!next) return next.error();
-    wait = *next;
-    return {};
-  });
-  if (Interrupted()) return wait;
-  if (done) {
-    retry_after_ = {};
-    if (own_last_ && own_last_started_ >= started) PruneIfDue(done);
-    return wait;
+  using enum Timetable::Action;
+  // A short restore may have passed between two steps.
+  const StoreStatus before = std::exchange(store_, host_.store());
+  if (before.id != store_.id || before.generation != store_.generation) timetable_.ListAgain();
+  if (timetable_.Next(MonotonicNow()) == kList) {
+    timetable_.BeginListing(MonotonicNow());
+    if (!recorded_) Record(0, 0);
+    // The alarm comes two intervals after a backup was due, and should have a cause by then.
+    const Status done = Attempt(std::max(2 * options_.every, kMinSlowBackup),
+                                std::bind_front(&BackupSchedule::BackUpIfDue, this));
+    if (Interrupted()) return {};
+    if (!done) {
+      host_.Log(LogLevel::kWarn, "the backup to " + options_.location.name() +
+                                     " failed: " + done.error().ToString());
+      timetable_.OnFailed(done.error().code(), MonotonicNow());
+    }
   }
-  host_.Log(LogLevel::kWarn,
-            "the backup to " + options_.location.name() + " failed: " + done.error().ToString());
-  PruneIfDue(done);
-  retry_after_ =
-      std::min({std::max(2 * retry_after_, kFirstBackupRetry), options_.every, kMaxBackupRetry});
-  return std::chrono::ceil<std::chrono::milliseconds>(Clock::now() - started) + retry_after_;
+  if (const auto next = timetable_.Next(MonotonicNow()); next == kPrune || next == kPruneFull) {
+    const bool succeeded = PruneAndReport(next == kPruneFull);
+    if (Interrupted()) return {};
+    timetable_.OnPruned(succeeded, MonotonicNow());
+  }
+  const Timetable::Time now = MonotonicNow();
+  return std::max(timetable_.next_listing(), now) - now;
 }
 
 // A backup that failed because the store damaged its index is listed too. It must not count.
@@ -139,7 +139,7 @@ Result<std::optional<BackupId>> BackupSchedule::NewestReadable(
     const Repository& repository, const std::vector<ListedBackup>& backups) const {
   for (const ListedBackup& backup : backups) {
     if (backup.id.cluster != host_.cluster().value) continue;
-    if (backup.id == own_last_) return own_last_;
+    if (backup.id == timetable_.last_stored()) return timetable_.last_stored();
     const Result<BackupIndex> index = repository.ReadIndex(backup);
     if (index) return std::optional(backup.id);
     const bool this_object = index.error() == Errc::kCorruption || index.error() == Errc::kNotFound;
@@ -148,58 +148,48 @@ Result<std::optional<BackupId>> BackupSchedule::NewestReadable(
   return std::optional<BackupId>();
 }
 
-Result<std::chrono::milliseconds> BackupSchedule::BackUpIfDue(const Repository& repository) {
-  const Clock::time_point started = Clock::now();
-  const Result<BackupListing> listing = repository.ListBackups();
+Status BackupSchedule::BackUpIfDue(const objects::Location& location) {
+  const auto repository = Repository::Open(location, objects::Access::kCreate);
+  if (!repository) return repository.error();
+  const Result<BackupListing> listing = repository->ListBackups();
   if (!listing) return listing.error();
-  const auto readable = NewestReadable(repository, listing->backups);
+  const auto readable = NewestReadable(*repository, listing->backups);
   if (!readable) return readable.error();
   const std::optional<BackupId>& own = *readable;
-  // A time in the future comes from a wrong clock. It must neither delay a backup nor hide an
-  // alarm.
-  const std::uint64_t now_ms = WallMsNow();
-  const std::uint64_t time_ms =
-      own && Elapsed(now_ms, own->time_ms) <= kMaxClockSkew ? own->time_ms : 0;
+  const bool is_current = own && own == listing->backups.front().id &&
+                          (store_.id == 0 || own->store == store_.id) &&
+                          own->generation >= store_.generation;
+  const std::uint64_t time_ms = timetable_.OnListed({own, is_current}, WallMsNow());
   host_.Update([time_ms](BackupState& state) { state.time_ms = time_ms; });
-  if (time_ms != 0 && own == listing->backups.front().id) {
-    // Our own backup's age counts from its start, so that they begin at even intervals.
-    const std::chrono::milliseconds age =
-        own == own_last_ ? std::chrono::ceil<std::chrono::milliseconds>(started - own_last_started_)
-                         : Elapsed(time_ms, now_ms);
-    if (age.count() >= 0 && age < options_.every) return options_.every - age;
-  }
-  const Result<LocationBackupReport> report = BackUp(repository, options_.every / 2);
+  if (timetable_.Next(MonotonicNow()) != Timetable::Action::kBackUp) return {};
+  const Result<LocationBackupReport> report = BackUp(*repository, options_.every / 2);
   if (!report) return report.error();
-  own_last_ = report->index.id;
-  own_last_started_ = started;
-  // The prune raises the alarm if kept backups have lost packs.
-  if (!report->base_status) prune_at_ = Clock::time_point::min();
-  return options_.every;
+  timetable_.OnStored(report->index.id, !report->base_status, MonotonicNow());
+  return {};
 }
 
-// A prune after a failed backup lets a full location recover. It is of no use at a location that
-// cannot be reached, and only the owner may run one.
-void BackupSchedule::PruneIfDue(const Status& backup) {
-  const Errc cause = backup ? Errc::kOk : backup.error().code();
-  if (cause == Errc::kWrongCluster || cause == Errc::kUnavailable || cause == Errc::kUnauthorized) {
-    return;
+void BackupSchedule::PruneIfDueAtStop() {
+  const auto repository = Repository::Open(options_.location, objects::Access::kRead);
+  const Result<BackupListing> listing = repository ? repository->ListBackups() : repository.error();
+  const bool owns = listing && !listing->backups.empty() &&
+                    listing->backups.front().id.cluster == host_.cluster().value;
+  if (owns && timetable_.IsPruneDueAtStop(listing->backups, started_ms_, MonotonicNow())) {
+    PruneAndReport(/*is_full=*/false);
   }
-  if (Clock::now() < (backup ? prune_at_ : prune_after_failure_at_)) return;
+}
+
+bool BackupSchedule::PruneAndReport(bool is_full) {
   const Retention retention{.keep_all = options_.keep_all,
                             .keep = options_.keep,
                             .unattended = true,
-                            .discard_unfinished = cause == Errc::kNoSpace};
+                            .discard_unfinished = is_full};
   const auto repository = Repository::Open(options_.location, objects::Access::kRead);
   const Result<PruneReport> report =
       repository ? Prune(*repository, retention) : repository.error();
-  if (Interrupted()) return;
+  if (Interrupted()) return false;
   const Status done = report ? report->status() : report.error();
   host_.Update(
       [&done](BackupState& state) { state.prune_error = done ? "" : done.error().ToString(); });
-  const std::chrono::milliseconds retry =
-      std::min(kBackupsPerPruneRetry * std::min(options_.every, kMaxPruneRetry), kMaxPruneRetry);
-  prune_at_ = Clock::now() + (done ? kPruneInterval : retry);
-  if (!backup) prune_after_failure_at_ = Clock::now() + retry;
   if (!done) {
     host_.Log(LogLevel::kWarn,
               "pruning " + options_.location.name() + " failed: " + done.error().ToString());
@@ -209,6 +199,7 @@ void BackupSchedule::PruneIfDue(const Status& backup) {
                                    std::to_string(report->deleted_backups) + " backups and " +
                                    std::to_string(report->deleted_bytes) + " bytes");
   }
+  return done.has_value();
 }
 
 }  // namespace decree::bulk

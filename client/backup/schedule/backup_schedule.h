@@ -1,5 +1,5 @@
-// The placement leader's backups and pruning. The location itself says when a backup is due, so a
-// new leader needs nothing from the last one. One thread uses it, and blocks.
+// The placement leader's backups and pruning, as its Timetable decides. One thread uses it, and
+// blocks.
 #pragma once
 
 #include <chrono>
@@ -9,17 +9,18 @@
 
 #include "client/backup/location/location_backup.h"
 #include "client/backup/schedule/backup_host.h"
+#include "client/backup/schedule/timetable.h"
 
 namespace decree::bulk {
 
 class BackupSchedule {
  public:
-  BackupSchedule(BackupHost& host, const ScheduleOptions& options)
-      : host_(host), options_(options) {}
+  BackupSchedule(BackupHost& host, const ScheduleOptions& options);
 
-  // Makes a backup if one is due. Returns how long after its start to call it again. A leader that
-  // is deposed meanwhile finishes its backup, so that frequent elections cannot prevent all.
+  // Does what is due, and returns how long nothing more is. A leader that is deposed meanwhile
+  // finishes its backup, so that frequent elections cannot prevent all.
   std::chrono::milliseconds Step();
+  void OnNotLeading() { timetable_.ListAgain(); }
   // Makes a backup now, reports it, and records it in the placement group.
   Result<LocationBackupReport> BackUp(const Repository& repository,
                                       std::chrono::milliseconds reread_limit);
@@ -29,25 +30,21 @@ class BackupSchedule {
   // the report also has its outages meanwhile, or says so once `slow_after` has passed.
   Status Attempt(std::chrono::milliseconds slow_after,
                  const std::function<Status(const objects::Location&)>& job);
+  void PruneIfDueAtStop();
 
  private:
-  using Clock = std::chrono::steady_clock;
-
   // Of this cluster's backups.
   Result<std::optional<BackupId>> NewestReadable(const Repository& repository,
                                                  const std::vector<ListedBackup>& backups) const;
-  // Returns the time until the next one.
-  Result<std::chrono::milliseconds> BackUpIfDue(const Repository& repository);
-  void PruneIfDue(const Status& backup);
+  Status BackUpIfDue(const objects::Location& location);
+  bool PruneAndReport(bool is_full);  // false: it has failed
 
   BackupHost& host_;
   const ScheduleOptions& options_;
-  bool recorded_ = false;             // the placement group knows this node's schedule
-  std::optional<BackupId> own_last_;  // made by the previous Step
-  Clock::time_point own_last_started_;
-  Clock::time_point prune_at_ = Clock::time_point::min();
-  Clock::time_point prune_after_failure_at_ = Clock::time_point::min();
-  std::chrono::milliseconds retry_after_{0};
+  const std::uint64_t started_ms_;  // by the wall clock
+  Timetable timetable_;
+  StoreStatus store_;      // at the last Step
+  bool recorded_ = false;  // the placement group knows this node's schedule
 };
 
 }  // namespace decree::bulk

@@ -109,24 +109,19 @@ void BackupScheduler::Loop::RunUntilStop() {
   ScratchDirectory::RemoveAbandoned(options_.data_directories.front());
   const PeriodicJob heartbeats = heartbeat_.Start();
   Clock::time_point restore_at = Clock::time_point::min();
-  Clock::time_point backup_at = Clock::time_point::min();
   std::chrono::milliseconds restore_pause{0};
   for (std::chrono::milliseconds pause{0}; Sleep(pause);) {
     const PausableScope pausable(PausableScope::Work::kMaintenance);
     pause = kLeadCheckInterval;
     if (host_->AwaitsRestore()) {
-      backup_at = Clock::time_point::min();
+      schedule_.OnNotLeading();
       if (!options_.restore_if_new || Clock::now() < restore_at) continue;
       restore_pause = StepRestore(restore_pause);
       restore_at = Clock::now() + restore_pause;
     } else if (!host_->LeadsPlacement()) {
-      backup_at = Clock::time_point::min();
+      schedule_.OnNotLeading();
     } else {
-      if (const Clock::time_point now = Clock::now(); now >= backup_at) {
-        backup_at = now + schedule_.Step();
-      }
-      pause =
-          std::min(pause, std::chrono::ceil<std::chrono::milliseconds>(backup_at - Clock::now()));
+      pause = std::min(pause, schedule_.Step());
     }
     // A restore may also end on another node, or by a command.
     if (!restore_status_ && !host_->AwaitsRestore()) {
@@ -178,9 +173,9 @@ Status BackupScheduler::Loop::Finish() {
   if (options_.stop_timeout.count() == 0 || (ended && *result_)) return {};
   Error cause(Errc::kDeadlineExceeded, "it took longer than backup-stop-timeout");
   if (ended && result_->error() != Errc::kCancelled) cause = result_->error();
-  Error error(cause.code(),
-              "the last backup to " + options_.location.name() +
-                  " failed, so recent writes are only in the data directories: " + cause.detail());
+  Error error(cause.code(), "the last backup to " + options_.location.name() +
+                                " failed, so recent writes may be only in the data directories: " +
+                                cause.detail());
   host_->Log(LogLevel::kError, error.ToString());
   return error;
 }

@@ -26,6 +26,7 @@ void HeartbeatSender::SendIfDue() {
   const PausableScope pausable(PausableScope::Work::kMaintenance);
   const std::chrono::milliseconds period = HeartbeatPeriod(options_.every);
   const Status sent = Send(period);
+  sent_during_shutdown_ = host_.store().shutdown != ShutdownPhase::kNone;
   due_ = now + (sent ? period : period / 4);
   if (sent) return host_.Update([](BackupState& state) { state.displaced = false; });
   repository_.reset();
@@ -53,7 +54,6 @@ Status HeartbeatSender::Send(std::chrono::milliseconds period) {
 }
 
 Status HeartbeatSender::Release() const {
-  if (!claimed_ && host_.AwaitsRestore()) return {};
   const auto repository = Repository::Open(options_.location, objects::Access::kRead);
   return repository ? bulk::Release(*repository, host_.cluster().value) : repository.error();
 }

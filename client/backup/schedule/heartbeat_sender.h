@@ -24,6 +24,8 @@ class HeartbeatSender {
   [[nodiscard]] PeriodicJob Start();
   // Lets a successor begin at once. Call it after the heartbeats have ended.
   Status Release() const;
+  // Then the last heartbeat may have overwritten another node's release.
+  bool sent_during_shutdown() const { return sent_during_shutdown_; }
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -34,6 +36,7 @@ class HeartbeatSender {
   BackupHost& host_;
   const ScheduleOptions& options_;
   std::atomic<bool> claimed_{false};
+  bool sent_during_shutdown_ = false;
   std::optional<Repository> repository_;  // kept while it works, with its connections
   Clock::time_point due_ = Clock::time_point::min();
 };

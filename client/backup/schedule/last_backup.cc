@@ -15,7 +15,10 @@ namespace {
 
 constexpr std::chrono::milliseconds kDrainTimeout = std::chrono::seconds(5);
 constexpr std::chrono::milliseconds kCheckStopTimeout = std::chrono::seconds(3);
+// The leader waits for a node that has just stopped until it counts as down.
+constexpr std::chrono::milliseconds kShutdownTimeout = std::chrono::seconds(6);
 constexpr std::chrono::milliseconds kReleaseTimeout = std::chrono::seconds(3);
+constexpr std::chrono::milliseconds kStopPruneTimeout = std::chrono::seconds(5);
 constexpr std::chrono::milliseconds kStopRetryPause{250};
 constexpr int kStopAttempts = 4;
 
@@ -37,10 +40,14 @@ Result<StopEffect> AskEffectOfStop(const BackupHost& host) {
   return StopEffect{!groups.empty(), std::ranges::any_of(groups, is_placement)};
 }
 
+bool IsSaved(const BackupHost& host) { return host.store().shutdown == ShutdownPhase::kSaved; }
+
 Result<bool> HasUnsavedWrites(const BackupHost& host, const ScheduleOptions& options) {
   const Client db = host.NewClient();
   const Result<ClusterStore> store = ReadClusterStore(db, kCheckStopTimeout);
   if (!store) return store.error();
+  // The leader's word counts, because this node may not know yet that the restore has ended.
+  if (!StoreStatus{.restore = store->restore.phase}.admits_clients()) return false;
   const Result<std::uint64_t> content =
       ReadContentDigest(db, store->metadata.settings, kCheckStopTimeout);
   if (!content) return content.error();
@@ -48,7 +55,12 @@ Result<bool> HasUnsavedWrites(const BackupHost& host, const ScheduleOptions& opt
          store->schedule.location != options.location.name();
 }
 
+// A node that stops at the same time may be faster, and then ends the quorum.
 Status SaveIfUnsaved(BackupHost& host, const ScheduleOptions& options, BackupSchedule& schedule) {
+  const StopCondition needless = [&host, outer = StopScope::current()] {
+    return IsSaved(host) || (outer != nullptr && (*outer)());
+  };
+  const StopScope scope(&needless);
   const Result<bool> unsaved = HasUnsavedWrites(host, options);
   if (!unsaved) return unsaved.error();
   if (!*unsaved) return {};
@@ -58,30 +70,40 @@ Status SaveIfUnsaved(BackupHost& host, const ScheduleOptions& options, BackupSch
   return saved ? Status() : saved.error();
 }
 
-// A node that stops at the same time may have made the backup, and has then ended the quorum.
-bool WasSavedByPeer(const BackupHost& host, const ScheduleOptions& options,
-                    std::uint64_t refused_since_ms) {
-  if (!host.HasPeers()) return false;
-  const auto repository = Repository::Open(options.location, objects::Access::kRead);
-  if (!repository) return false;
-  const Result<BackupIndex> newest = repository->Choose(std::nullopt);
-  return newest && newest->id.cluster == host.cluster().value &&
-         newest->begun_ms >= refused_since_ms;
+// Each call returns once all live nodes know the shutdown's phase.
+Result<boost::json::value> ChangeShutdown(const BackupHost& host, const boost::json::object& body) {
+  return CallAdmin(host.NewClient(), "POST", "store:shutdown", body, kShutdownTimeout);
 }
 
-Status SaveWrites(BackupHost& host, const ScheduleOptions& options, BackupSchedule& schedule,
-                  std::uint64_t refused_since_ms) {
-  Status saved = SaveIfUnsaved(host, options, schedule);
-  for (int attempt = 1; !saved; ++attempt) {
-    if (WasSavedByPeer(host, options, refused_since_ms)) return {};
-    if (attempt == kStopAttempts || saved.error() == Errc::kWrongCluster) return saved;
+Status ShutDownAndSave(BackupHost& host, const ScheduleOptions& options, BackupSchedule& schedule) {
+  if (!host.HasPeers()) return SaveIfUnsaved(host, options, schedule);
+  if (host.store().shutdown == ShutdownPhase::kNone) {
+    // If a shard has no quorum already, a read-only store would gain no backup.
+    if (const auto whole = HasUnsavedWrites(host, options); !whole) return whole.error();
+  }
+  const auto begun = ChangeShutdown(host, {});
+  if (!begun) {
+    const bool below_level_8 =
+        begun.error() == Errc::kImpossible || begun.error() == Errc::kNotFound;
+    if (below_level_8) return SaveIfUnsaved(host, options, schedule);
+    return IsSaved(host) ? Status() : begun.error();
+  }
+  if (TextField(*begun, "shutdown") == "saved") return {};
+  const Status saved = SaveIfUnsaved(host, options, schedule);
+  if (!saved && !IsSaved(host)) return saved;
+  // Without this record, later stops only report a failure that they could have spared.
+  const auto recorded =
+      ChangeShutdown(host, {{"saved", NumberField<std::uint64_t>(*begun, "number")}});
+  return !recorded && recorded.error() == Errc::kConflict ? recorded.error() : Status();
+}
+
+Status SaveWrites(BackupHost& host, const ScheduleOptions& options, BackupSchedule& schedule) {
+  for (int attempt = 1;; ++attempt) {
+    Status saved = ShutDownAndSave(host, options, schedule);
+    if (saved || attempt == kStopAttempts || saved.error() == Errc::kWrongCluster) return saved;
     std::this_thread::sleep_for(kStopRetryPause);
     if (Interrupted()) return saved;
-    saved = SaveIfUnsaved(host, options, schedule);
   }
-  // A second backup saves the writes that were under way at the node's sockets. There is no third,
-  // because expiring keys change the store without end. With peers, the quorum may be gone by now.
-  return host.HasPeers() ? Status() : SaveIfUnsaved(host, options, schedule);
 }
 
 // Without it, a successor only waits longer.
@@ -96,22 +118,24 @@ void ReleaseLocation(const BackupHost& host, const HeartbeatSender& heartbeat) {
 
 Status MakeLastBackup(BackupHost& host, const ScheduleOptions& options, BackupSchedule& schedule,
                       HeartbeatSender& heartbeat) {
-  const bool awaits_restore = host.AwaitsRestore();
-  if (awaits_restore && host.HasPeers()) return {};
   host.RefuseClients(std::min(kDrainTimeout, options.stop_timeout / 2));
-  const std::uint64_t refused_since_ms = WallMsNow();
   const Result<StopEffect> effect = AskEffectOfStop(host);
-  if (!effect) {  // the node whose stop ended the quorum has made the backup, unless it crashed
-    host.Log(LogLevel::kWarn, "no last backup: the cluster has no quorum");
-    return {};
+  if (!effect) {
+    if (IsSaved(host) && heartbeat.sent_during_shutdown()) ReleaseLocation(host, heartbeat);
+    return IsSaved(host) || host.AwaitsRestore() ? Status() : effect.error();
   }
   Status saved;
-  const bool saves = effect->stops_a_group && !awaits_restore && options.stop_timeout.count() > 0;
+  const bool saves = effect->stops_a_group && options.stop_timeout.count() > 0;
   if (saves && !DECREE_BUG(STOP_SAVES_NOTHING)) {
     const PeriodicJob heartbeats = heartbeat.Start();  // a successor must wait for this backup
-    saved = SaveWrites(host, options, schedule, refused_since_ms);
+    saved = SaveWrites(host, options, schedule);
   }
-  if (effect->stops_placement) ReleaseLocation(host, heartbeat);
+  if (!effect->stops_placement) return saved;
+  ReleaseLocation(host, heartbeat);
+  if (saves && saved) {
+    const TimeLimit limit(std::min(kStopPruneTimeout, options.stop_timeout / 4));
+    schedule.PruneIfDueAtStop();
+  }
   return saved;
 }
 

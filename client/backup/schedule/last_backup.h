@@ -6,8 +6,8 @@
 
 namespace decree::bulk {
 
-// Refuses the node's clients, backs up what is unsaved, and releases the location. An error means
-// that acknowledged writes may be in no backup.
+// Refuses the node's clients, makes the store read-only, backs up what is unsaved, and releases the
+// location. An error means that acknowledged writes may be in no backup.
 Status MakeLastBackup(BackupHost& host, const ScheduleOptions& options, BackupSchedule& schedule,
                       HeartbeatSender& heartbeat);
 

@@ -1,7 +1,9 @@
 #include "client/cli/bulk/backup_target.h"
 
 #include <algorithm>
+#include <atomic>
 #include <filesystem>
+#include <memory>
 #include <ostream>
 #include <utility>
 
@@ -61,6 +63,16 @@ std::optional<std::int64_t> ParseTimeOrOffset(const std::string& text) {
   return static_cast<std::int64_t>(std::max(static_cast<double>(bulk::WallMsNow()) - *ago_ms, 0.0));
 }
 
+// Once, because every request that is under way reports each of its attempts.
+objects::OutageListener ReportOutage(const Context& context) {
+  return [&context, reported = std::make_shared<std::atomic_flag>()](const Error& cause) {
+    if (reported->test_and_set()) return;
+    const std::string start = context.err_is_terminal ? "\n" : "";  // below a progress bar
+    context.err << start + "decree: waiting for the object store: " + Printable(cause.detail()) +
+                       "\n";
+  };
+}
+
 }  // namespace
 
 bool CheckLocalDirectory(Context& context, const char* argument, const std::string& text,
@@ -83,7 +95,7 @@ bool CheckLocalDirectory(Context& context, const char* argument, const std::stri
 
 std::optional<BackupTarget> ParseLocationTarget(Context& context, const std::string& text) {
   Result<objects::Location> location = objects::Location::Parse(text);
-  if (location) return BackupTarget{text, *std::move(location)};
+  if (location) return BackupTarget{text, location->WithOutageListener(ReportOutage(context))};
   const bool is_path = objects::ClassifyTarget(text) == TargetKind::kDirectory;
   context.FailWith(kExitUsage, location.error().detail(),
                    is_path ? HintForDirectory(text) : HintForEarlierRelease(text));

@@ -13,7 +13,7 @@ namespace decree::net {
 
 // To whoever shows a token that Guard::With cannot judge yet.
 inline constexpr char kTokenNotHeardOf[] =
-    "this node is starting and has not yet loaded the cluster's tokens; retry shortly";
+    "the token is not known yet, because this node is starting or waits for a restore; retry later";
 
 // Whether what is at that path are keys: all that a token with a prefix may ask for.
 bool IsData(std::string_view path);

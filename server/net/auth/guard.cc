@@ -117,7 +117,9 @@ std::optional<Access> Guard::With(const TokenHash& token) const {
   const Access* found = nullptr;
   for (const auto& [hash, access] : tokens_) found = SameHash(hash, token) ? &access : found;
   if (found != nullptr) return *found;
-  return of_cluster_ ? std::optional(Access{}) : std::nullopt;
+  const std::atomic<bool>* const awaits_restore = awaits_restore_;
+  const bool may_come = !of_cluster_ || (awaits_restore != nullptr && *awaits_restore);
+  return may_come ? std::nullopt : std::optional(Access{});
 }
 
 std::string Guard::FindTokenName(const std::function<bool(const TokenHash&)>& matches) const {

@@ -64,6 +64,8 @@ class Guard {
 
   // Those of the cluster, beside the ones of the file; in place of what was given before.
   void SetClusterTokens(std::vector<TokenEntry> tokens);
+  // While the flag is set, a restore may still bring further tokens. It must outlive all calls.
+  void SetRestoreFlag(const std::atomic<bool>& flag) { awaits_restore_ = &flag; }
   // Of somebody who shows no token: whoever has a certificate may do everything.
   Access Without(const Visitor& visitor) const {
     const bool known = !closed() || visitor.certificate != TlsIdentity::kNone;
@@ -98,6 +100,7 @@ class Guard {
   const LogSink log_;
   std::string advertised_host_;
   std::atomic<std::uint64_t> generation_{0};
+  std::atomic<const std::atomic<bool>*> awaits_restore_{nullptr};
   mutable std::mutex mutex_;
   std::shared_ptr<const TlsContext> tls_;
   std::vector<TokenEntry> of_file_;

@@ -206,7 +206,7 @@ Status NativeSession::Admit(RpcRequest& request) {
     return unless(guard_->AdmitsNode(visitor_) ? "" : "a node certificate is required");
   }
   // What it may do ends when its token does, not when its connection does.
-  if (token_ && generation_ != guard_->generation()) Recognize();
+  if (token_ && (!access_ || generation_ != guard_->generation())) Recognize();
   if (!access_) return Error(Errc::kUnavailable, kTokenNotHeardOf);
   if (token_ && access_->role == Role::kNone) return unless(kTokenUnknown);
   if (request.method == Method::kTakeReadSnapshot) {

@@ -240,6 +240,9 @@ void AddUnscheduledBackupAlarm(const AdminView& view, json::array& alarms) {
 void AddBackupAlarms(const AdminView& view, json::array& alarms) {
   const std::string& location = view.backup.config.location;
   const BackupState& state = view.backup.state;
+  if (view.state.store().status.shutdown != ShutdownPhase::kNone) {
+    AddNodeAlarm(alarms, "read_only", {}, kReadOnlyStore);
+  }
   if (!view.backup.scheduled_here) return AddUnscheduledBackupAlarm(view, alarms);
   if (state.displaced) {
     AddNodeAlarm(alarms, "backup_stale", view.self, "no backups are made: " + state.error);

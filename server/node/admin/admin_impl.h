@@ -100,7 +100,9 @@ struct AdminService::Impl {
   void PatchSettings(AdminCall&& call);
   void GetStore(AdminCall&& call);
   void ChangeStore(AdminCall&& call);
-  void AwaitMap(AdminCall&& call, std::uint64_t version, Instant deadline, AdminResponse answer);
+  void ChangeShutdown(AdminCall&& call);
+  // `then` learns whether all live nodes have that version of the map.
+  void AwaitMap(std::uint64_t version, Instant deadline, std::function<void(bool)> then);
   void GetTokens(AdminCall&& call);
   void PutToken(AdminCall&& call);
   void DeleteToken(AdminCall&& call);

@@ -43,7 +43,7 @@ struct Route {
   bool also_in_query = false;   // the fields may be query parameters instead
 };
 using Impl = AdminService::Impl;
-constexpr std::array<Route, 40> kRoutes = {{
+constexpr std::array<Route, 41> kRoutes = {{
     {"cluster", false, "", "GET", &Impl::GetCluster, true},
     {"nodes", false, "", "GET", &Impl::GetNodes, true},
     {"nodes", true, "drain", "POST", &Impl::ChangeNode, false, "for_s safe"},
@@ -78,6 +78,7 @@ constexpr std::array<Route, 40> kRoutes = {{
      "attempt complete id generation settings"},
     {"store", false, "schedule", "POST", &Impl::ChangeStore, false,
      "location every_ms time content"},
+    {"store", false, "shutdown", "POST", &Impl::ChangeShutdown, false, "saved"},
     {"tokens", false, "export", "GET", &Impl::GetStore},
     {"tokens", false, "", "GET", &Impl::GetTokens},
     {"tokens", true, "", "PUT", &Impl::PutToken, true, "role prefix hash"},

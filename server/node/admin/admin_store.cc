@@ -1,4 +1,4 @@
-// The routes of restores and scheduled backups: the schema Store of openapi.yaml.
+// The routes of restores, shutdowns and scheduled backups: the schema Store of openapi.yaml.
 #include <algorithm>
 #include <utility>
 
@@ -52,6 +52,16 @@ json::value ScheduleJson(const rebalance::BackupScheduleRecord& schedule) {
           {"content", ToHex64(schedule.content)}};
 }
 
+Status CheckLevel8(const rebalance::PlacementState& state) {
+  if (state.format_level() >= kFormatLevel8) return {};
+  return Error(Errc::kImpossible,
+               "this needs format level 8; upgrade every node, and finalize the upgrade");
+}
+
+std::string_view ShutdownName(const rebalance::PlacementState& state) {
+  return kShutdownPhaseNames.at(static_cast<std::size_t>(state.store().status.shutdown));
+}
+
 }  // namespace
 
 json::object RestoreJson(const rebalance::StoreRecord& store) {
@@ -69,15 +79,13 @@ void Impl::GetStore(AdminCall&& call) {
   call.done(AdminOk({{"id", ToHex64(status.id != 0 ? status.id : state.cluster().value)},
                      {"generation", status.generation},
                      {"restore", RestoreJson(state.store())},
+                     {"shutdown", ShutdownName(state)},
                      {"schedule", ScheduleJson(state.backup_schedule())},
                      {"settings", ToBase64(state.SaveSettings(with_tokens))}}));
 }
 
 void Impl::ChangeStore(AdminCall&& call) {
-  if (port.state()->format_level() < kFormatLevel8) {
-    return call.Fail({Errc::kImpossible,
-                      "this needs format level 8; upgrade every node, and finalize the upgrade"});
-  }
+  if (const Status level = CheckLevel8(*port.state()); !level) return call.Fail(level.error());
   BodyReader body(call);
   rebalance::PlacementChange change;
   if (call.target.action == "begin-restore") {
@@ -100,26 +108,50 @@ void Impl::ChangeStore(AdminCall&& call) {
                                    deadline](const CommandResult& result) mutable {
     if (result.code != Errc::kOk) return call.FailAfter(result, /*repeatable=*/schedules);
     const std::uint64_t version = schedules || !port.state() ? 0 : port.state()->version();
-    AwaitMap(std::move(call), version, deadline, AdminOk({{"attempt", result.version}}));
+    // The caller of a restore then expects every node to refuse or admit clients, and to know the
+    // restored tokens.
+    AwaitMap(version, deadline, [call = std::move(call), attempt = result.version](bool) {
+      call.done(AdminOk({{"attempt", attempt}}));
+    });
   });
 }
 
-// After this response, the caller of a restore expects every node to refuse or admit clients,
-// and to know the restored tokens. They come with the map, in the answer to a node's report.
-void Impl::AwaitMap(AdminCall&& call, std::uint64_t version, Instant deadline,
-                    AdminResponse answer) {
+// Without `saved`, a stopping node begins a shutdown. Its backup may begin only when no node
+// acknowledges writes any more. With `saved`, the other nodes must learn of that backup while the
+// placement group still has its quorum.
+void Impl::ChangeShutdown(AdminCall&& call) {
+  if (const Status level = CheckLevel8(*port.state()); !level) return call.Fail(level.error());
+  BodyReader body(call);
+  const auto saved = body.Get<std::uint64_t>("saved");
+  if (!body.status()) return call.Fail(body.status().error());
+  const rebalance::SetShutdown change{saved == 0 ? ShutdownPhase::kReadOnly : ShutdownPhase::kSaved,
+                                      saved};
+  const Instant deadline = port.executor().Now() + call.patience;
+  port.Propose(change, [this, call = std::move(call), deadline](const CommandResult& result) {
+    if (result.code != Errc::kOk) return call.FailAfter(result, /*repeatable=*/true);
+    if (!port.state()) return call.FailHere(NoPlacementLeader());
+    const AdminResponse answer =
+        AdminOk({{"number", result.version}, {"shutdown", ShutdownName(*port.state())}});
+    AwaitMap(port.state()->version(), deadline, [call, answer](bool known) {
+      if (known) return call.done(answer);
+      call.FailHere({Errc::kUnavailable, "not every node has confirmed the shutdown"});
+    });
+  });
+}
+
+// The map comes in the answer to a node's report, and the next report confirms it.
+void Impl::AwaitMap(std::uint64_t version, Instant deadline, std::function<void(bool)> then) {
+  if (!leader.running() || !port.state()) return then(false);
   const auto lags = [&](const auto& heard) {
     return heard.first != port.self() && leader.Alive(heard.first) &&
            heard.second.report.map_version < version;
   };
   const Instant now = port.executor().Now();
-  const bool waits = version != 0 && leader.running() && port.state() &&
-                     port.state()->Members().size() > 1 &&
+  const bool waits = version != 0 && port.state()->Members().size() > 1 &&
                      (leader.AwaitsFirstReports() || std::ranges::any_of(leader.heard(), lags));
-  if (!waits || now + kReportPoll >= deadline) return call.done(std::move(answer));
-  port.executor().RunAt(now + kReportPoll, [this, call = std::move(call), version, deadline,
-                                            answer = std::move(answer)]() mutable {
-    AwaitMap(std::move(call), version, deadline, std::move(answer));
+  if (!waits || now + kReportPoll >= deadline) return then(!waits);
+  port.executor().RunAt(now + kReportPoll, [this, version, deadline, then = std::move(then)] {
+    AwaitMap(version, deadline, then);
   });
 }
 

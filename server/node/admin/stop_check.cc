@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/base/bug.h"
 #include "rebalance/monitor/quorum.h"
 
 namespace decree::node {
@@ -46,6 +47,17 @@ void PollReports(PlacementPort& port, const PlacementLeader& leader, Instant sin
                         });
 }
 
+rebalance::ClusterView CautiousView(PlacementPort& port, const PlacementLeader& leader) {
+  rebalance::ClusterView view = leader.View();
+  for (const auto& [node, last] : leader.heard()) {
+    if (HasMissedReports(port, last) || last.report.health.stopping) view.alive[node] = false;
+    for (const auto& stalled : last.report.health.stalled_disks)
+      view.stalled_disks.insert(stalled.disk);
+  }
+  view.cut_links.merge(DoubtfulLinks(port, leader));
+  return view;
+}
+
 }  // namespace
 
 void AwaitFreshReports(PlacementPort& port, const PlacementLeader& leader, Duration max_wait,
@@ -57,21 +69,24 @@ void AwaitFreshReports(PlacementPort& port, const PlacementLeader& leader, Durat
 StopVerdict JudgeStop(PlacementPort& port, const PlacementLeader& leader,
                       const std::set<NodeId>& stopped) {
   DECREE_CHECK(leader.running() && !stopped.empty());
-  rebalance::ClusterView view = leader.View();
-  for (const auto& [node, last] : leader.heard()) {
-    if (HasMissedReports(port, last) || last.report.health.stopping) view.alive[node] = false;
-    for (const auto& stalled : last.report.health.stalled_disks)
-      view.stalled_disks.insert(stalled.disk);
-  }
-  view.cut_links.merge(DoubtfulLinks(port, leader));
   std::string without = stopped.size() == 1 ? " without node " : " without nodes ";
   for (const NodeId node : stopped)
     without += (node == *stopped.begin() ? "" : ", ") + ToString(node);
-  StopVerdict verdict{GroupsThatWouldStop(view, stopped)};
+  StopVerdict verdict{GroupsThatWouldStop(CautiousView(port, leader), stopped)};
   verdict.reason = verdict.groups.empty()
                        ? "every shard and the placement group can write" + without
                        : rebalance::NameGroups(verdict.groups) + " could not write" + without;
   return verdict;
+}
+
+void EndShutdownIfOver(PlacementPort& port, const PlacementLeader& leader) {
+  const rebalance::StoreRecord& store = port.state()->store();
+  if (store.status.shutdown == ShutdownPhase::kNone) return;
+  rebalance::ClusterView view = CautiousView(port, leader);
+  view.full_disks.clear();  // backups work then, and deletes must too
+  if (!GroupsThatWouldStop(view, {}).empty() && !DECREE_BUG(SHUTDOWN_ENDS_WITHOUT_QUORUM)) return;
+  port.Propose(rebalance::SetShutdown{ShutdownPhase::kNone, store.last_shutdown},
+               [](const CommandResult&) {});  // the next report tries again
 }
 
 }  // namespace decree::node

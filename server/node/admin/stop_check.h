@@ -24,4 +24,7 @@ struct StopVerdict {
 StopVerdict JudgeStop(PlacementPort& port, const PlacementLeader& leader,
                       const std::set<NodeId>& stopped);
 
+// Ends a shutdown once every group has a quorum of nodes that are not stopping.
+void EndShutdownIfOver(PlacementPort& port, const PlacementLeader& leader);
+
 }  // namespace decree::node

@@ -27,4 +27,8 @@ inline constexpr char kAwaitsRestore[] =
     "the store serves no data until --restore-if-new or `decree restore` has ended; see `decree "
     "status`";
 
+inline constexpr char kReadOnlyStore[] =
+    "the store is read-only, because stopped nodes have left it unable to make backups; start them "
+    "again, or run `decree backups off`";
+
 }  // namespace decree::node

@@ -45,6 +45,7 @@ struct NodeResources {
   std::atomic<std::uint64_t> map_version{0};
   std::atomic<FormatLevel> format_level{kOldestLevel};  // what this node may write
   std::atomic<bool> follower_reads{false};  // as the placement leader says; false at a stop
+  std::atomic<bool> read_only{false};       // during a shutdown (kv/api/restore.h)
 
   KeptLog kept_log;
   std::shared_ptr<store::RowCache> row_cache;      // may be null

@@ -298,6 +298,7 @@ void Control::OnPlacementHost() {
 void Control::OnMapChanged(const ShardMap& map) {
   node_->awaits_restore = rebalance::IsProvisional(map) || !map.store.admits_clients();
   if (!rebalance::IsProvisional(map)) node_->store_status.Set(map.store);
+  node_->read_only = stops_alone_ || map.store.shutdown != ShutdownPhase::kNone;
   search_.SetAddresses();
   std::vector<NodeId> members;
   for (const NodeAddress& member : map.nodes) members.push_back(member.node);
@@ -334,11 +335,18 @@ void Control::OnClaimed(ClusterId by) {
 
 // ---- the end ----
 
+// A sole node needs no replicated shutdown, which its next start would have to end.
 void Control::RefuseClients(Duration grace, std::function<void()> done) {
   node_->leaving = true;
-  const auto requests = [](Worker& worker) { return worker.router().under_way(); };
+  const bool alone = !node_->has_peers;
+  const auto requests = [alone](Worker& worker) {
+    return worker.router().under_way() + (alone ? worker.writes_under_way() : 0);
+  };
   AwaitZero(requests, node_->control_executor().Now() + grace,
-            [done = std::move(done)](std::size_t) { done(); });
+            [this, alone, done = std::move(done)](std::size_t) {
+              if (alone) node_->read_only = stops_alone_ = true;
+              done();
+            });
 }
 
 void Control::HandOver(Duration grace, std::function<void()> done) {

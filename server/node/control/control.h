@@ -88,6 +88,7 @@ class Control {
   Instant started_;
   bool opened_ = false;  // the replicas on the disks
   bool proposed_ = false;
+  bool stops_alone_ = false;  // so it stays read-only, whatever the map says
 };
 
 }  // namespace decree::node

@@ -57,7 +57,7 @@ void CoordinatorService::Start(ReplicaHost& home, Duration timeout, PendingWrite
                           RequestHashOf(batch)};
   if (const auto running = by_sequence_.find(sequence); running != by_sequence_.end()) {
     SOMETIMES(transaction_joined_by_its_retry);
-    return transactions_.at(running->second).replies.push_back(std::move(write.reply.callback));
+    return transactions_.at(running->second).replies.push_back(std::move(write.reply));
   }
   // The client and the replica agree on the home's range, but this worker may know an earlier or a
   // later one.
@@ -84,7 +84,7 @@ void CoordinatorService::Start(ReplicaHost& home, Duration timeout, PendingWrite
                                         worker_.config().memory.batch_get_bytes};
   Transaction transaction{
       .coordinator = {*Decode<Command>(write.command.bytes()), *router.ranges(), options},
-      .replies = {std::move(write.reply.callback)},
+      .replies = {write.reply},
       .bytes = bytes,
       .has_idempotency_key = batch.once.has_value(),
       .age = {AddMs(0, wall_ms), executor.RandomWord()},
@@ -328,7 +328,7 @@ void CoordinatorService::Reply(Transaction& transaction, const RpcResponse& resp
   if (const auto sequence = std::exchange(transaction.sequence, std::nullopt)) {
     by_sequence_.erase(*sequence);
   }
-  for (const RpcReply& reply : std::exchange(transaction.replies, {})) reply(response);
+  for (const WriteReply& reply : std::exchange(transaction.replies, {})) reply.Send(response);
 }
 
 void CoordinatorService::Remove(Id id) {

@@ -41,7 +41,7 @@ class CoordinatorService {
   using Sequence = std::tuple<ShardId, std::uint64_t, std::uint64_t, std::uint64_t>;
   struct Transaction {
     txn::Coordinator coordinator;
-    std::vector<RpcReply> replies;  // of the request and its duplicates; empty once answered
+    std::vector<WriteReply> replies;  // of the request and its duplicates; empty once answered
     std::optional<Sequence> sequence;
     std::size_t bytes = 0;
     std::size_t answer_bytes = 0;  // reserved for the running attempt

@@ -5,6 +5,7 @@
 
 #include "kv/api/bulk.h"
 #include "kv/api/limits.h"
+#include "kv/base/bug.h"
 #include "kv/base/mark.h"
 #include "server/node/common/key_count.h"
 #include "server/node/worker/request_checks.h"
@@ -183,6 +184,10 @@ void RequestDispatcher::HandleWrite(RpcRequest&& request, WriteReply&& reply) {
     if (!shard) return reply.Send(replica->context().Refusal());
     txn::ReadBatch read{.ops = Decode<Command>(command->bytes())->ops};
     return shard->reads().ReadBatch(std::move(read), std::move(reply.callback), timeout);
+  }
+  if (ChangesKeys(view) && !DECREE_BUG(SHUTDOWN_ACCEPTS_WRITES)) {
+    if (node_.read_only) return reply.Send(Reject(Errc::kUnavailable, kReadOnlyStore));
+    if (!DECREE_BUG(SHUTDOWN_ACKNOWLEDGES_LATE)) reply.read_only = &node_.read_only;
   }
   reply.timeout = timeout;
   reply.depth = *request.depth;

@@ -34,6 +34,7 @@ class Worker final : public WorkerEnv {
   // As Call, but never through a relay: for probes of a link, and for the hops of a detour.
   void CallDirectly(NodeId to, Channel channel, RpcRequest request, RpcReply reply);
   SpaceGate& space_gate() { return admission_.space_gate(); }
+  std::size_t writes_under_way() const { return admission_.writes_under_way(); }
   HostTimes TakeTimes() { return std::exchange(times(), HostTimes()); }  // since the last call
 
   // ---- WorkerEnv ----

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <atomic>
 #include <cstddef>
 #include <memory>
 #include <optional>
@@ -13,6 +14,7 @@
 #include "kv/api/rpc.h"
 #include "kv/base/ids.h"
 #include "kv/base/time.h"
+#include "server/node/common/backup_state.h"
 
 namespace decree::store {
 class TrackedRange;
@@ -50,11 +52,16 @@ struct WriteReply {
   Instant gate_entered = {};
   Duration timeout = kDefaultTimeout;  // how long its sender waits
   bool waited_for_lock = false;
-  std::optional<Depth> depth;  // of the shard that it is meant for; none: any
+  std::optional<Depth> depth;                    // of the shard that it is meant for; none: any
+  const std::atomic<bool>* read_only = nullptr;  // the node's flag, if a client has sent the write
 
-  // Call exactly once.
+  // Call exactly once. A write that ends after the store has become read-only may have missed the
+  // last backup, so it is not acknowledged.
   void Send(RpcResponse response) const {
     if (observer != nullptr) observer->OnWriteEnded(*this, response.code);
+    if (response.code == Errc::kOk && read_only != nullptr && *read_only) {
+      return callback({.code = Errc::kOutcomeUnknown, .detail = kReadOnlyStore});
+    }
     callback(std::move(response));
   }
 };
@@ -65,6 +72,12 @@ struct PendingWrite {
   std::size_t touched_bytes = 0;  // of the values that it writes again or checks, roughly
   std::vector<std::shared_ptr<store::TrackedRange>> ranges;  // if it has waited for them
 };
+
+// As a client asks for it. The other commands only complete or support such writes.
+inline bool ChangesKeys(const CommandView& command) {
+  return command.kind == CommandKind::kPut || command.kind == CommandKind::kDelete ||
+         command.kind == CommandKind::kBatch || command.kind == CommandKind::kCrossShardBatch;
+}
 
 // Marks, fences and steps without operations release what others wait for.
 inline bool IsExemptFromAdmission(const CommandView& command) {

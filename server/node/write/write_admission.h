@@ -23,6 +23,7 @@ class WriteAdmission final : private WriteObserver {
   void Write(ShardReplica& replica, Duration timeout, PendingWrite&& write);
   void RefuseWaiting() { gate_.TurnAllAway(); }
   SpaceGate& space_gate() { return space_gate_; }
+  std::size_t writes_under_way() const { return budget_.writes(); }  // without lock waiters
 
  private:
   void WaitForGate(Duration timeout, PendingWrite&& write);

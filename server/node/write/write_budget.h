@@ -40,6 +40,7 @@ class WriteBudget {
     held -= bytes;
   }
   void OnSucceeded(Duration latency) { last_latency_ = latency; }
+  std::size_t writes() const { return writes_; }
 
  private:
   const std::size_t max_bytes_;

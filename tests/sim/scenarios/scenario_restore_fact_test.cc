@@ -1,5 +1,4 @@
 // The fact of a restore, beside crashes, splits and joiners. The test acts as the restorer.
-// restorer.
 #include <gtest/gtest.h>
 
 #include <boost/json.hpp>

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "kv/api/limits.h"
+#include "server/node/admin/stop_check.h"
 #include "server/node/control/startup/founder_guard.h"
 
 namespace decree::node {
@@ -79,6 +80,7 @@ void PlacementDesk::OnReport(NodeReport report, FormatLevel used) {
   upgrader_.OnReport(report.node.id, used);
   repeated_copies_.OnReport(report, executor().Now());
   leader_.OnReport(std::move(report));
+  if (state()) EndShutdownIfOver(*this, leader_);
 }
 
 std::vector<NodeId> PlacementDesk::Suspects() const {
