@@ -2,7 +2,7 @@
 """Measures backups of three nodes to MinIO, and restores from it, against their targets.
 
 The first run fills a cluster in DIRECTORY, and later runs reuse it. bench/large_rows/location.py
-describes the rows. Needs micromamba for MinIO, wrk and a full build: run
+and redeploy.py describe the rows. Needs micromamba for MinIO, wrk and a full build: run
 scripts/test.sh, then `cmake --build build`. Exits with 1 if a row fails to run.
 """
 import argparse
@@ -12,12 +12,12 @@ import sys
 from pathlib import Path
 
 import large
-from large_rows import location
+from large_rows import location, redeploy
 from large_rows.report import CURRENT, Report
 from large_rows.runner import Row, Runner
 from large_rows.subject import Build, Sizes, Subject, Tools
 
-ROW_NAMES = ["cost", "restore", "disk", "throughput", "tenfold"]
+ROW_NAMES = ["cost", "restore", "disk", "start", "stop", "throughput", "tenfold"]
 
 
 def parse_arguments() -> argparse.Namespace:
@@ -54,6 +54,8 @@ def main() -> int:
     rows = {"cost": Row((location.cost,), filled=True),
             "restore": Row((location.restore,), filled=True),
             "disk": Row((location.disk,), filled=True),
+            "start": Row((redeploy.start,), filled=True),
+            "stop": Row((redeploy.stop,)),
             "throughput": Row((functools.partial(location.throughput, args.every),), filled=True),
             "tenfold": Row((location.tenfold,))}
     report = Report([CURRENT])

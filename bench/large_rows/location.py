@@ -13,7 +13,7 @@ throughput: 64 requests in flight, half of them puts. Each interval between back
 windows: the backup, a third of the rest for the compactions that it causes, and two calm ones. The
 reference is the mean of the calm windows before and after the backup. The control compares the two
 calm windows of one interval. MinIO runs on the same cores, so its CPU time lowers the ratios.
-tenfold: memory with values of ten times the size, on one node.
+tenfold: a backup, a fetch and a restore with values of ten times the size, on one node.
 """
 import contextlib
 import importlib
@@ -49,7 +49,7 @@ class Cost(NamedTuple):
 
 
 @contextlib.contextmanager
-def _minio(subject: Subject) -> Iterator[Any]:
+def minio(subject: Subject) -> Iterator[Any]:
     with subject.harness_cluster() as host, _object_stores.Minio(host) as s3, s3.exported():
         yield s3
 
@@ -113,7 +113,7 @@ def _full_and_fetch(subject: Subject, cluster: Cluster, url: str, directory: Pat
 
 
 def cost(subject: Subject) -> Iterator[Figure]:
-    with _minio(subject) as s3, subject.scratch() as directory:
+    with minio(subject) as s3, subject.scratch() as directory:
         full, figures = _full_and_fetch(subject, subject.cluster, s3.url(), directory / "fetched")
         yield from figures
         for _ in range(subject.sizes.rounds):
@@ -126,7 +126,7 @@ def cost(subject: Subject) -> Iterator[Figure]:
 
 def restore(subject: Subject) -> Iterator[Figure]:
     costs = []
-    with _minio(subject) as s3, subject.scratch() as directory:
+    with minio(subject) as s3, subject.scratch() as directory:
         fetched = str(directory / "fetched")
         subject.command(subject.cluster, "backup", s3.url())
         subject.command(subject.cluster, "backups", "fetch", s3.url(), fetched)
@@ -155,7 +155,7 @@ def _allocated_mib(directory: Path) -> float:
 
 
 def disk(subject: Subject) -> Iterator[Figure]:
-    with (_minio(subject) as s3, subject.scratch() as directory,
+    with (minio(subject) as s3, subject.scratch() as directory,
           subject.settled_cluster(balancer=False) as cluster, ThreadPoolExecutor(1) as thread):
         backup = json.loads(subject.command(subject.cluster, "-o", "json", "backup", s3.url()))
         running = thread.submit(_cost, subject, cluster, "restore", s3.url(), "--scratch",
@@ -178,7 +178,7 @@ def disk(subject: Subject) -> Iterator[Figure]:
 def throughput(every_s: float, subject: Subject) -> Iterator[Figure]:
     sizes, cluster = subject.sizes, subject.cluster
     backups: list[tuple[float, float]] = []  # the seconds of each, and of each later window
-    with _minio(subject) as s3:
+    with minio(subject) as s3:
         subject.command(cluster, "backup", s3.url())
         with subject.start_load(cluster, sizes.keys, sizes.value_bytes, 50) as load:
             for _ in range(3):  # the writes for the first backup
@@ -203,13 +203,20 @@ def throughput(every_s: float, subject: Subject) -> Iterator[Figure]:
         yield Figure("without a backup: requests/s", reference)
         yield Figure("throughput: control, calm / calm", later / calm)
         yield Figure("throughput: during a backup / without", during / reference)
-        yield Figure("throughput: over the interval / without", mean / reference, at_least(0.9))
+        yield Figure("throughput: over the interval / without", mean / reference, at_least(0.93))
     yield Figure("throughput: failed requests", sum(one.failed for one in windows), at_most(0))
 
 
 def tenfold(subject: Subject) -> Iterator[Figure]:
     sizes = subject.sizes
-    with (_minio(subject) as s3, subject.scratch() as directory,
-          subject.settled_cluster(nodes=1, keys=sizes.keys,
-                                  value_bytes=10 * sizes.value_bytes) as cluster):
-        yield from _full_and_fetch(subject, cluster, s3.url(), directory / "fetched", "tenfold ")[1]
+    with minio(subject) as s3:
+        with (subject.scratch() as directory,
+              subject.settled_cluster(nodes=1, keys=sizes.keys,
+                                      value_bytes=10 * sizes.value_bytes) as cluster):
+            yield from _full_and_fetch(subject, cluster, s3.url(), directory / "fetched",
+                                       "tenfold ")[1]
+        with subject.scratch() as directory, subject.settled_cluster(nodes=1) as cluster:
+            restored = _cost(subject, cluster, "restore", s3.url(), "--scratch", str(directory))
+    yield Figure("tenfold restore: s", restored.seconds)
+    yield Figure("tenfold restore: CPU s", restored.cpu_s)
+    yield Figure("tenfold restore: command's MiB", restored.command_mib)

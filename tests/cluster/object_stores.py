@@ -176,6 +176,7 @@ class RealS3(S3Server):
 class Minio(RealS3):
     def __init__(self, cluster, tls=False):
         super().__init__(cluster, "minio")
+        self.data = self._path("data")
         os.mkdir(self._path("certs"))
         if tls:
             authority = Authority(self._path("ca"))
@@ -187,7 +188,7 @@ class Minio(RealS3):
 
     def start(self):
         self._run(["server", "--quiet", "--address", f"127.0.0.1:{self.port}",
-                   "--certs-dir", self._path("certs"), self._path("data")],
+                   "--certs-dir", self._path("certs"), self.data],
                   {"MINIO_UPDATE": "off", "MINIO_BROWSER": "off", "MINIO_ROOT_USER": ACCESS_KEY,
                    "MINIO_ROOT_PASSWORD": SECRET_KEY})
 
