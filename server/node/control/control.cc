@@ -74,6 +74,12 @@ std::size_t GiveUpLeaderships(Worker& worker) {
   return leading;
 }
 
+// The last backup has a time limit, so the disks' background work no longer yields to clients.
+void SetReadOnly(ControlContext& node, bool read_only) {
+  if (node.read_only.exchange(read_only) == read_only) return;
+  for (store::Disk* disk : node.disks) disk->SetClients(read_only ? nullptr : node.clients);
+}
+
 }  // namespace
 
 Control::Control(ControlContext& node)
@@ -298,7 +304,7 @@ void Control::OnPlacementHost() {
 void Control::OnMapChanged(const ShardMap& map) {
   node_->awaits_restore = rebalance::IsProvisional(map) || !map.store.admits_clients();
   if (!rebalance::IsProvisional(map)) node_->store_status.Set(map.store);
-  node_->read_only = stops_alone_ || map.store.shutdown != ShutdownPhase::kNone;
+  SetReadOnly(*node_, stops_alone_ || map.store.shutdown != ShutdownPhase::kNone);
   search_.SetAddresses();
   std::vector<NodeId> members;
   for (const NodeAddress& member : map.nodes) members.push_back(member.node);
@@ -344,7 +350,8 @@ void Control::RefuseClients(Duration grace, std::function<void()> done) {
   };
   AwaitZero(requests, node_->control_executor().Now() + grace,
             [this, alone, done = std::move(done)](std::size_t) {
-              if (alone) node_->read_only = stops_alone_ = true;
+              stops_alone_ = alone;
+              if (alone) SetReadOnly(*node_, true);
               done();
             });
 }
