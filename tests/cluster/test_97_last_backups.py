@@ -1,5 +1,7 @@
 """Clean stops lose no acknowledged write, also if the disks are deleted afterwards."""
 import random
+import signal
+import time
 
 from harness import expect
 from load import Load, kv
@@ -110,6 +112,21 @@ def test_a_stop_without_a_quorum_reports_that_it_made_no_backup(cluster):
     for node in others:
         node.kill()
     expect(last.terminate(60) == 1 and "the last backup" in last.log(), last.log())
+
+
+def test_a_stop_waits_for_a_quorum_that_returns(cluster):
+    created_location(cluster)
+    stops, paused, gone = backed_up_cluster(cluster, 3, 2)
+    stop_and_delete(gone)
+    put(stops, "late")
+    paused.process.send_signal(signal.SIGSTOP)
+    try:
+        stops.process.terminate()
+        time.sleep(3.5)  # longer than one request to the placement leader waits
+    finally:
+        paused.process.send_signal(signal.SIGCONT)
+    expect(stops.ended(60) == 0 and "stored the backup" in stops.log().partition("stopping")[2],
+           stops.log())
 
 
 def expect_released(s3):

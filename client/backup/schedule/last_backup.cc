@@ -20,6 +20,7 @@ constexpr std::chrono::milliseconds kShutdownTimeout = std::chrono::seconds(6);
 constexpr std::chrono::milliseconds kReleaseTimeout = std::chrono::seconds(3);
 constexpr std::chrono::milliseconds kStopPruneTimeout = std::chrono::seconds(5);
 constexpr std::chrono::milliseconds kStopRetryPause{250};
+constexpr int kCheckStopAttempts = 3;
 constexpr int kStopAttempts = 4;
 
 struct StopEffect {
@@ -41,6 +42,17 @@ Result<StopEffect> AskEffectOfStop(const BackupHost& host) {
 }
 
 bool IsSaved(const BackupHost& host) { return host.store().shutdown == ShutdownPhase::kSaved; }
+
+bool HasNothingToSave(const BackupHost& host) { return IsSaved(host) || host.AwaitsRestore(); }
+
+// An election can outlast one request. Giving up then would end a quorum without a backup.
+Result<StopEffect> AwaitEffectOfStop(const BackupHost& host, const ScheduleOptions& options) {
+  const int attempts = options.stop_timeout.count() > 0 ? kCheckStopAttempts : 1;
+  for (int attempt = 1;; ++attempt) {
+    Result<StopEffect> effect = AskEffectOfStop(host);
+    if (effect || attempt == attempts || HasNothingToSave(host) || Interrupted()) return effect;
+  }
+}
 
 Result<bool> HasUnsavedWrites(const BackupHost& host, const ScheduleOptions& options) {
   const Client db = host.NewClient();
@@ -119,10 +131,10 @@ void ReleaseLocation(const BackupHost& host, const HeartbeatSender& heartbeat) {
 Status MakeLastBackup(BackupHost& host, const ScheduleOptions& options, BackupSchedule& schedule,
                       HeartbeatSender& heartbeat) {
   host.RefuseClients(std::min(kDrainTimeout, options.stop_timeout / 2));
-  const Result<StopEffect> effect = AskEffectOfStop(host);
+  const Result<StopEffect> effect = AwaitEffectOfStop(host, options);
   if (!effect) {
     if (IsSaved(host) && heartbeat.sent_during_shutdown()) ReleaseLocation(host, heartbeat);
-    return IsSaved(host) || host.AwaitsRestore() ? Status() : effect.error();
+    return HasNothingToSave(host) ? Status() : effect.error();
   }
   Status saved;
   const bool saves = effect->stops_a_group && options.stop_timeout.count() > 0;
