@@ -8,6 +8,7 @@ from stress_lib.model import History
 from stress_lib.store import DEADLINE_S, Shape, Store
 
 _DEPLOYS = 3
+_LATE_PUTS = 4
 
 
 def draw_redeploy(planner):
@@ -42,18 +43,10 @@ def _crash(store, rng):
             node.await_ports(DEADLINE_S)
 
 
-def _write_unless_read_only(store, node, history, key):
-    def answer():
-        found = node.call("PUT", kv(key) + "?timeout=500ms", b"late")
-        return found if found.status < 300 or b"read-only" in found.body else None
-    if store.wait("a write between two stops has a known outcome", answer).status < 300:
-        with history.writing(history.model.put({key: "late"})):
-            pass
-
-
-def _stop(store, history, rng, in_turn):
+def _stop(store, rng, in_turn):
+    """Returns the keys that it put between two stops, and whether each was acknowledged."""
     store.await_health()
-    nodes = rng.sample(store.members, len(store.members))
+    nodes, late = rng.sample(store.members, len(store.members)), {}
     with store.stopping(nodes):
         for group in [[node] for node in nodes] if in_turn else [nodes]:
             for node in group:
@@ -61,9 +54,19 @@ def _stop(store, history, rng, in_turn):
             for node in group:
                 expect(node.ended(DEADLINE_S) == 0,
                        f"the stop of node {node.number} failed: {node.log()}")
-            if nodes[-1].alive():
-                _write_unless_read_only(store, nodes[-1], history, f"redeploy/{rng.random()}")
+            for _ in range(_LATE_PUTS if nodes[-1].alive() else 0):
+                key = f"redeploy/late/{len(late)}"
+                late[key] = nodes[-1].call("PUT", kv(key) + "?timeout=200ms", b"").status < 300
     store.close()
+    return late
+
+
+def _check_and_delete(store, late):
+    """The model lacks these keys, because some have an unknown outcome."""
+    for key, acknowledged in late.items():
+        found = store.request("GET", kv(key), statuses=(200, 404)).status == 200
+        expect(found or not acknowledged, f"{key} was acknowledged between two stops, and is lost")
+        store.request("DELETE", kv(key), statuses=(200, 204, 404))
 
 
 def _write(store, history, rng):
@@ -79,18 +82,19 @@ def redeploy(life, rng, deploys):
     history, store = History(life.model, *life.history.unsettled), None
     life.store.run("backup", url)
     for deploy in deploys:
-        began = time.monotonic()
+        began, late = time.monotonic(), {}
         if store and not deploy["overlaps"]:
-            _stop(store, history, rng, deploy["follows_stops_in_turn"])
+            late = _stop(store, rng, deploy["follows_stops_in_turn"])
         successor = _start(life, url, deploy["nodes"], deploy["shards"])
         if store and deploy["overlaps"]:
             _write(store, history, rng)
-            _stop(store, history, rng, deploy["follows_stops_in_turn"])
+            late = _stop(store, rng, deploy["follows_stops_in_turn"])
         store = successor
         for _ in range(deploy["crashes"]):
             _crash(store, rng)
         store.wait("the restore ends", lambda nodes=store.members: all(
             node.call("GET", "/readyz").status == 200 for node in nodes))
+        _check_and_delete(store, late)
         seconds = time.monotonic() - began
         history = History(*(each.restored(seconds) for each in (history.model, *history.unsettled)))
         checks.check_store(store, history, rng)
