@@ -160,9 +160,9 @@ void RemoteBackend::Follow(const StoreIdentity& successor) {
   std::unique_ptr<Router> old_router = std::move(router_);
   old_courier->UseMap(nullptr);
   shared_ = std::make_shared<LinkShared>(*shared_);
-  MakeRouter(successor);
   ranges_.Offer(nullptr);
-  ++restores_followed_;
+  ++restores_followed_;  // first, because the new courier remembers it
+  MakeRouter(successor);
   queue_->Restart(std::move(old_router), *router_, loop_->Now());
   old_courier->Close();
 }

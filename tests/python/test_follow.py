@@ -12,7 +12,7 @@ from certificates import Authority
 from clients import connect, decree, equal
 from harness import die_with_parent, expect
 from scheduled_backups import (PATIENCE_S, await_backup, await_ready, delete_nodes, put,
-                               run_at_location, schedule, start_together, until)
+                               run_at_location, schedule, start_together, stop_and_delete, until)
 
 
 class Peer:
@@ -210,6 +210,19 @@ def test_only_a_write_that_was_never_sent_goes_to_the_restored_cluster(cluster):
         expect_answers(unsent, None, "ok")
         expect_answers(sent, "get sent-{}", "not_found")
         expect_answers(idle, "get k", "saved")
+
+
+def test_clients_follow_one_restore_after_another(cluster):
+    with_location(cluster)
+    node = cluster.first(1)
+    await_ready([node])
+    with both(cluster, [node]) as peers:
+        for deploy in range(3):
+            expect_answers(peers, f"put {deploy}-{{}}", "ok")
+            stop_and_delete(node)
+            node.start()
+            await_ready([node])
+            expect_answers(peers, "get absent", "not_found")
 
 
 def test_decree_watch_goes_on_after_a_restore(cluster):
