@@ -50,6 +50,9 @@ Result<StopEffect> AwaitEffectOfStop(const BackupHost& host, const ScheduleOptio
   const int attempts = options.stop_timeout.count() > 0 ? kCheckStopAttempts : 1;
   for (int attempt = 1;; ++attempt) {
     Result<StopEffect> effect = AskEffectOfStop(host);
+    // The first answer may rest on late reports from before the nodes began to stop. The second
+    // awaits further ones, so the leader knows of this stop before it lets another node go.
+    if (effect && !effect->stops_a_group) effect = AskEffectOfStop(host);
     if (effect || attempt == attempts || HasNothingToSave(host) || Interrupted()) return effect;
   }
 }
