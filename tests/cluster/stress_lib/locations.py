@@ -20,6 +20,7 @@ class Location:
         self.url = "file://" + urllib.parse.quote(os.path.join(folder, "location"))
         self.backups = []  # of operations.Backup, the oldest first
         self.owner = None  # the store that made the last one
+        self.claimants = set()  # a backup that fails may have claimed the location too
         self._scratch = os.path.join(folder, "scratch")
         if seed % 3 == 0:
             key_file = os.path.join(folder, "location.key")
@@ -48,7 +49,8 @@ def draw_upload(planner):
 def upload(life, rng, full=False, interrupted=False):
     store, location = life.store, life.location
     command = ["-o", "json", "backup", location.url, *(["--full"] if full else [])]
-    if location.owner not in (None, store):
+    location.claimants.add(store)
+    if location.owner is not store and len(location.claimants) > 1:
         command.append("--take-over")
     if interrupted:
         stop = rng.choice((signal.SIGINT, signal.SIGKILL))
