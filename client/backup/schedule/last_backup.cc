@@ -104,7 +104,7 @@ Status ShutDownAndSave(BackupHost& host, const ScheduleOptions& options, BackupS
     return IsSaved(host) ? Status() : begun.error();
   }
   if (TextField(*begun, "shutdown") == "saved") return {};
-  const Status saved = SaveIfUnsaved(host, options, schedule);
+  Status saved = SaveIfUnsaved(host, options, schedule);
   if (!saved && !IsSaved(host)) return saved;
   // Without this record, later stops only report a failure that they could have spared.
   const auto recorded =

@@ -93,7 +93,7 @@ TEST_F(ShutdownScenarioTest, AWriteThatEndsAfterItsBeginningIsNotAcknowledged) {
   BeginToStopVotersOf(0);
   std::vector<Errc> codes;
   std::size_t acknowledged_late = 0;
-  const std::function<void(Operation)> repeat = [&](Operation operation) {
+  const std::function<void(const Operation&)> repeat = [&](const Operation& operation) {
     cluster_->Start(entry, operation, [&, operation](const OperationResult& result) {
       const bool known = std::ranges::all_of(
           cluster_->Up(), [&](MachineId id) { return PhaseAt(id) != ShutdownPhase::kNone; });
