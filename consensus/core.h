@@ -39,6 +39,9 @@ class Replica::Core {
   // ---- lease.cc ----
   void WantReadLease(Instant now, bool wanted);
   std::optional<Instant> ReadLeaseUntil() const;
+  LeaseRequest RequestLease(Instant now);
+  LeaseVerdict DecideLease(Instant now, const LeaseRequest& request);
+  void OnClientLeasesEnded(Instant now);
 
   // ---- sleep.cc ----
   void Wake(Instant now);
@@ -203,7 +206,10 @@ class Replica::Core {
   std::uint64_t LeaseToAskFor() const;
   void StampLeaseRound();
   void RenewLease();
-  Duration ClockAllowance() const;
+  std::uint64_t GrantedRound();
+  bool MayGrantLeases() const;
+  LeaseVerdict Decide(const LeaseRequest& request);
+  void GrantReadLeases();
   void OnReadLeaseRequest(const Member& from, const ReadLeaseRequest& m);
   void OnReadLeaseRelease(const Member& from, const ReadLeaseRelease& m);
   void OnReadLeaseGrant(const Member& from, const ReadLeaseGrant& m);

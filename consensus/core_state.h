@@ -53,6 +53,13 @@ struct LeaseRound {
   DECREE_FIELDS(round, sent_at.ns)
 };
 
+struct FollowerLeaseRequest {
+  ReplicaId id;
+  FollowerTime asked;
+  LeaseRequest request;
+  DECREE_FIELDS(id, asked, request)
+};
+
 struct Transfer {
   Member target;
   Instant deadline;
@@ -81,10 +88,14 @@ struct Leading {
   bool slept_long = false;        // before woken_at
   std::uint64_t sleep_round = 0;  // from this one on all heartbeats allowed sleep; 0: not now
   ReadLeaseHolders holders;
+  std::vector<FollowerLeaseRequest> lease_requests;  // at most one for each follower and round
+  Instant requested_until;  // heartbeats ask for grants until then, also with leases off
+  bool clients_hold_leases = false;
   Slot delayed;  // see Replica::delayed_by_holders
   DECREE_FIELDS(ballot, base, next, barrier, membership, announced, announce_at.ns, sealing,
                 holding, peers, next_heartbeat.ns, transfer, lease_rounds, lease_until.ns,
-                lease_over, active_at.ns, woken_at.ns, slept_long, sleep_round, holders)
+                lease_over, active_at.ns, woken_at.ns, slept_long, sleep_round, holders,
+                lease_requests, requested_until.ns, clients_hold_leases)
 };
 
 // The pages of one acceptor's promise.

@@ -128,7 +128,7 @@ void Replica::Core::OnHeartbeat(const Member& from, const Heartbeat& m) {
   // What it says is durable already: it need not wait for the votes that are under way.
   if (durable_.promised == promised_ || DECREE_BUG(HEARTBEAT_ANSWERED_EARLY)) {
     Send(from, reply);
-    if (wants_read_lease_ && reply.granted) Send(from, read_lease_.Request(m.ballot, now_));
+    if (wants_read_lease_ && SelfVotes()) Send(from, read_lease_.Request(m.ballot, now_));
   } else {
     Reply(from, reply);
   }
@@ -155,6 +155,7 @@ void Replica::Core::OnHeartbeatReply(const Member& from, const HeartbeatReply& m
   if (m.granted) {
     peer->granted_round = std::max(peer->granted_round, round);
     RenewLease();
+    GrantReadLeases();
   }
   if (m.asleep) peer->slept_round = std::max(peer->slept_round, round);
   ResendIfStalled(*peer);

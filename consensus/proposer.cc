@@ -52,6 +52,7 @@ const char* Replica::Core::WhyNotNow(const Decree& decree) const {
     SOMETIMES(consensus_seal_waits_for_the_pipeline);
     return "the pipeline is not drained";
   }
+  if (lead_.clients_hold_leases && !DECREE_BUG(SEAL_IGNORES_CACHES)) return "clients hold leases";
   const std::optional<ShardRange> divided = DividedRange(decree);
   if (divided && range_.depth != 0 && *divided != range_) return "the shard has another range";
   if (decree.kind == DecreeKind::kSplit && !DECREE_BUG(SPLIT_WITH_LAGGING_TWINS)) {

@@ -1,6 +1,6 @@
-// Read leases: a leader lends a part of its own lease to a follower, which may then answer
-// linearizable reads. While it lasts, no slot is chosen that the follower has not received.
-// These are the records of both sides; lease.cc sends their messages. Private to consensus/.
+// Read leases: a follower that holds one may answer linearizable reads. While it lasts, no slot is
+// chosen that the follower has not received. These are the records of both sides; lease.cc sends
+// their messages.
 #pragma once
 
 #include <cstdint>
@@ -9,6 +9,14 @@
 #include "consensus/messages.h"
 
 namespace decree::consensus {
+
+// A request for a lease, from its arrival at the leader until the grant.
+struct LeaseRequest {
+  Ballot ballot;
+  std::uint64_t round = 0;  // the first one that began after the arrival
+  Instant until;            // when the lease is certainly over, on the leader's clock
+  DECREE_FIELDS(ballot, round, until.ns)
+};
 
 // The follower's side.
 class ReadLease {

@@ -33,6 +33,11 @@ void Replica::TransferLeadership(Instant now, ReplicaId target) {
   core_->TransferLeadership(now, target);
 }
 void Replica::WantReadLease(Instant now, bool wanted) { core_->WantReadLease(now, wanted); }
+LeaseRequest Replica::RequestLease(Instant now) { return core_->RequestLease(now); }
+LeaseVerdict Replica::DecideLease(Instant now, const LeaseRequest& request) {
+  return core_->DecideLease(now, request);
+}
+void Replica::OnClientLeasesEnded(Instant now) { core_->OnClientLeasesEnded(now); }
 void Replica::Wake(Instant now) { core_->Wake(now); }
 void Replica::Persisted(Instant now, PersistId id) { core_->Persisted(now, id); }
 void Replica::Applied(Instant now, Slot slot) { core_->Applied(now, slot); }

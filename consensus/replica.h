@@ -11,6 +11,7 @@
 #include <optional>
 
 #include "consensus/output.h"
+#include "consensus/read_lease.h"
 #include "kv/base/random.h"
 #include "kv/base/time.h"
 
@@ -39,7 +40,14 @@ struct Options {
   // because it also makes a restarted leader wait for the leases that it may have granted.
   // Writes wait for every holder, so the host must drop the requests of one that does not vote.
   bool grants_read_leases = false;
+  // A sole voter has granted a lease from this disk, so it waits too. The host must store that fact
+  // before the first grant.
+  bool has_granted_alone = false;
+  Duration earlier_lease = {};  // before the restart, which waits for the longer of the two
 };
+
+// How much of a span on a grantor's clock a holder may count on its own.
+Duration LessClockAllowance(const Options& options, Duration span);
 
 enum class Role : std::uint8_t { kFollower, kPreCandidate, kCandidate, kLeader };
 
@@ -56,6 +64,8 @@ struct ProposeResult {
   Slot slot;
   const char* detail = "";
 };
+
+enum class LeaseVerdict : std::uint8_t { kPending, kGranted, kRefused };
 
 struct ModelAccess;  // tests/model: takes clocks and counters out of a state, so that states repeat
 
@@ -77,6 +87,12 @@ class Replica {
   void TransferLeadership(Instant now, ReplicaId target);
   // While it is wanted, a voter requests a read lease at each heartbeat. False releases the lease.
   void WantReadLease(Instant now, bool wanted);
+  // Leases for clients, by the rule of read leases. Call RequestLease after a client has asked, and
+  // then DecideLease until it is not pending. After a grant, no other ballot leads before the
+  // request's `until`. Nor does a transfer, Seal or Split happen before OnClientLeasesEnded.
+  LeaseRequest RequestLease(Instant now);
+  LeaseVerdict DecideLease(Instant now, const LeaseRequest& request);  // has no output
+  void OnClientLeasesEnded(Instant now);
   // Whoever is asleep has no timer and holds no lease; what concerns the shard wakes it: messages,
   // proposals, reads. A follower hears of neither a dead leader nor a client that looks for one, so
   // its host wakes it when a client asks here, or when the leader's node is lost. It calls the

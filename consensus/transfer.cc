@@ -33,6 +33,7 @@ void Replica::Core::ContinueTransfer() {
   if (peer == nullptr || peer->voted < chosen_) return;
   // The successor waits for no lease, and knows no holder.
   if (!lead_.holders.all().empty() && !DECREE_BUG(TRANSFER_IGNORES_HOLDERS)) return;
+  if (lead_.clients_hold_leases && !DECREE_BUG(TRANSFER_IGNORES_CACHES)) return;
   transfer.told = true;
   // After a slow drain, this leader must not campaign against a target that has only just begun.
   if (!lead_.lease_over)

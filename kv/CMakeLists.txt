@@ -9,7 +9,8 @@ if(NOT DECREE_CLIENT_BOOST)
   target_sources(decree_base PRIVATE ${boost_url})
 endif()
 
-file(GLOB api_sources CONFIGURE_DEPENDS api/*.cc routing/*.cc routing/watch/*.cc)
+file(GLOB api_sources CONFIGURE_DEPENDS api/*.cc routing/*.cc routing/cache/*.cc
+  routing/watch/*.cc)
 decree_library(decree_api SOURCES ${api_sources} DEPS decree_base)
 
 # Dialling, framing and TLS for the connections of nodes and clients.

@@ -33,6 +33,19 @@ node="build-bugs/tests/node/node_test --gtest_filter="
 location="build-bugs/tests/backup/backup_test --gtest_filter="
 recorded="python3 -B tests/cluster/run.py --build build-bugs -k 94_recordings"
 declare -A tests=(
+  [CACHE_LEASE_IGNORES_DRIFT]=${scenario/Split/Cache}ASlowClock*
+  [ACKNOWLEDGED_BEFORE_DROPPED]=${scenario/Split/Cache}ARevocation*
+  [SOLE_VOTER_FORGETS_CACHES]=${scenario/Split/Cache}ASoleVoter*
+  [SHORTER_LEASE_FORGETS_LONGER]=${scenario/Split/Cache}ARestartWith*
+  [LEASE_GRANTED_WITHOUT_A_ROUND]=${core}ClientLeaseTest.ALeaderWithout*
+  [TRANSFER_IGNORES_CACHES]=${scenario/Split/Cache}ALeaderThatStops*
+  [SEAL_IGNORES_CACHES]=${scenario/Split/Cache}AMove*
+  [TIME_JUMP_IGNORES_CACHES]=${scenario/Split/Cache}AJump*
+  [ANSWERED_BEFORE_PUBLISHED]=${node}DirectReaderTest.AWriteIsPublished*
+  [TTL_IF_NEW_RENEWED]="build-bugs/tests/embedding/embedding_test --gtest_filter=*.OnlyANewC*"
+  [EPHEMERAL_NODE_AWAITED]=${scenario/Split/Ephemeral}AllOfThem*
+  [MINORITY_IGNORED]=${scenario/Split/Ephemeral}AllOfThem*
+  [NEW_NODE_READY_AT_ONCE]=${scenario/Split/Ephemeral}ANewNode*
   [ANY_VOTE]=${core}OwnVoteTest.*
   [TRANSFER_IGNORES_HOLDERS]=${core}ReadLeaseTest.ATransferOutwaits*
   [VOID_VOTES_BELIEVED]=${core}AfterSealTest.*

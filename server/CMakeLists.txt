@@ -11,7 +11,7 @@ add_subdirectory(net)
 decree_library(decree_node
   SOURCES embedded/public_node.cc embedded/local_backend.cc embedded/open_stores.cc
     embedded/node_admin.cc embedded/node_access.cc
-  COLD embedded/node_backup.cc embedded/backup_host.cc
+  COLD embedded/node_backup.cc embedded/backup_host.cc embedded/membership.cc
   DEPS decree_backup decree_net decree_client Boost::json)
 target_include_directories(decree_node PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)

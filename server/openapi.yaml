@@ -1403,6 +1403,7 @@ components:
         if_version: {type: [string, integer, 'null'], description: 'Require this version, which may be quoted as in an ETag. 0 requires that the key does not exist, but null is no condition'}
         if_absent: {type: [boolean, 'null'], description: Require that the key does not exist; not allowed with delete or touch}
         ttl: {type: [string, 'null'], description: 'Time to live such as 30s, 1h30m or 7d; at most 36500d. For a touch, `never` removes the expiry. For a put, `keep` keeps the expiry, which is otherwise replaced or removed'}
+        ttl_if_new: {type: [string, 'null'], description: 'For an add without a `ttl`: the time to live of a key that was absent. Any other key keeps its expiry'}
         delta: {type: [integer, string, 'null'], description: 'What an add adds: a signed 64-bit integer, or the same as a decimal string'}
         token: {type: [string, 'null'], description: 'For a check_range, the `range_token` of a scan or count. A malformed one returns 400. It grants no access to the range'}
     BatchResults:
@@ -1552,6 +1553,7 @@ components:
         health: {type: string, x-extensible-enum: [healthy, slow, unsteady]}
         load: {type: [number, 'null'], description: 'Share of the time in which its workers run or wait for a CPU'}
         speed: {type: number, description: 'Relative to the fastest node. It follows the CPU quota, and is otherwise 1, until the node has been a bottleneck'}
+        ephemeral: {type: boolean, description: 'The disks of the node do not outlive it. Once removed, it is no longer listed'}
         all_shards: {type: boolean, description: 'The node asks for a voter of every shard'}
         replicas: {type: integer}
         leaders: {type: integer}
@@ -1703,7 +1705,7 @@ components:
             One of bootstrap, settings, plan_execute, token_set, token_drop; restore_begin, restore_end,
             backups_on, backups_off, shutdown, shutdown_end; node_join, node_update
             (the outcome lists the changes), node_up, node_dead, node_drain, node_drained, format_level,
-            node_remove, node_maintain; disk_drain, disk_undrain, disk_remove;
+            node_remove, node_maintain, node_ephemeral; disk_drain, disk_undrain, disk_remove;
             move_ followed by a stage, move_cancel, move_pause,
             move_resume; leader_transfer (by the balancer, a plan or an operator; leader changes
             caused by elections and cutovers are not logged); shard_recovered, shard_lost (after

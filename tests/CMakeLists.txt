@@ -35,7 +35,7 @@ endforeach()
 add_custom_target(test_processes)
 foreach(target decreed decree decree-plan-sim decree_installable decree_faults slow_reads mock_host
         mock_space failing_calls lock_peer_of_python_test decree-drop-rows decree-dump-rows
-        decree-checked-node)
+        decree-checked-node decree-cached-reader)
   if(TARGET ${target})
     add_dependencies(test_processes ${target})
   endif()

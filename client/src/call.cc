@@ -1,6 +1,7 @@
 #include "client/src/call.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "kv/api/display_detail.h"
 #include "kv/api/limits.h"
@@ -28,9 +29,20 @@ int Conditions(const WriteOptions& options) {
   return int{options.if_absent} + int{options.if_present} + int{options.if_version.has_value()};
 }
 
+Status CheckTtlIfNew(const WriteOptions& options, bool adds) {
+  if (!adds) return Error(Errc::kInvalidArgument, "ttl_if_new is only valid for an add");
+  if (options.ttl.count() != 0) {
+    return Error(Errc::kInvalidArgument, "ttl and ttl_if_new cannot be combined");
+  }
+  const std::int64_t ms = options.ttl_if_new.count();
+  if (ms > 0 && std::cmp_less_equal(ms, kMaxTtlMs)) return {};
+  return Error(Errc::kInvalidArgument,
+               "ttl_if_new must be from 1 ms to 100 years, got " + std::to_string(ms) + " ms");
+}
+
 // Condition and time to live of a write: an Operation or a BatchOp.
 template <class Write>
-Status Apply(const WriteOptions& options, Write& write) {
+Status Apply(const WriteOptions& options, Write& write, bool adds = false) {
   if (Conditions(options) > 1) {
     return Error(Errc::kInvalidArgument,
                  "if_absent, if_present and if_version are mutually exclusive");
@@ -45,7 +57,13 @@ Status Apply(const WriteOptions& options, Write& write) {
     write.condition.version = options.if_version->value;
   }
   write.ttl_ms = static_cast<std::uint64_t>(options.ttl.count());
-  return {};
+  if (adds && ExceedsMaxTtl(write.ttl_ms)) {  // or it could pass for a ttl_if_new
+    return DisplayLimits(CheckWriteLimits(CommandKind::kPut, write.key, {}, {}, write.ttl_ms),
+                         write.ttl_ms);
+  }
+  if (options.ttl_if_new.count() == 0) return {};
+  write.ttl_ms = static_cast<std::uint64_t>(options.ttl_if_new.count()) | kTtlIfNewBit;
+  return CheckTtlIfNew(options, adds);
 }
 
 Status CheckDelete(const WriteOptions& options) {
@@ -75,8 +93,11 @@ BatchOpKind ToBatchOpKind(WriteBatch::Kind kind) {
 
 // An add or a touch has the arguments of a put, but exists only as an operation of a batch.
 Result<Operation> MakeBatchOfOne(BatchOpKind kind, PutCall call) {
+  const WriteOptions options = call.options;
+  call.options.ttl_if_new = {};
   Result<Operation> made = MakePut(std::move(call));
   if (!made) return made;
+  if (auto ok = Apply(options, *made, kind == BatchOpKind::kAdd); !ok) return ok.error();
   made->kind = OperationKind::kBatch;
   made->ops.push_back({kind, std::exchange(made->key, {}), std::exchange(made->value, {}),
                        std::exchange(made->condition, {}), std::exchange(made->ttl_ms, 0)});
@@ -152,7 +173,7 @@ Result<BatchOp> MakeBatchOp(WriteBatch::Op from) {
   }
   op.key = std::move(from.key);
   op.value = std::move(from.value);
-  if (auto ok = Apply(from.options, op); !ok) return ok.error();
+  if (auto ok = Apply(from.options, op, op.kind == BatchOpKind::kAdd); !ok) return ok.error();
   return op;
 }
 

@@ -20,6 +20,7 @@
 #include "decree/client_backend.h"
 #include "kv/base/host_process.h"
 #include "kv/base/process_exit.h"
+#include "kv/routing/cache/cache_table.h"
 #include "kv/routing/operation.h"
 #include "kv/routing/read_snapshots.h"
 
@@ -184,8 +185,15 @@ Result<ScanPage> ScanAndWait(const StatePtr& state, const ScanOptions& options,
 }
 
 void Launch(const StatePtr& state, std::uint64_t call, GetCall get, Done<Value> done) {
+  CacheTable* const cache = state->backend->Cache();
+  if (auto value = cache != nullptr ? GetCached(*cache, get.key, get.options) : std::nullopt) {
+    return state->backend->Post(
+        [done = std::move(done), value = *std::move(value)]() mutable { done(std::move(value)); });
+  }
   auto convert = [key = get.key](OperationResult&& got) { return ToValue(key, std::move(got)); };
-  Start(state, call, MakeGet(std::move(get)), std::move(done), std::move(convert));
+  Result<Operation> operation = MakeGet(std::move(get));
+  if (operation && cache != nullptr) operation->cache = cache->shared_from_this();
+  Start(state, call, std::move(operation), std::move(done), std::move(convert));
 }
 
 void Launch(const StatePtr& state, std::uint64_t call, PutCall put, Done<Version> done) {
@@ -528,6 +536,12 @@ Result<std::uint32_t> Client::ShardCount(ReadOptions options) const {
 Result<AdminReply> Client::Admin(std::string_view method, std::string_view target,
                                  std::string_view body, std::chrono::milliseconds timeout) const {
   return Admin({std::string(method), std::string(target), std::string(body), timeout, {}});
+}
+
+CacheStatistics Client::CacheStats() const {
+  const CacheTable* const cache = state_->backend->Cache();
+  if (cache == nullptr) return {};
+  return {cache->hits(), cache->misses(), cache->revocations(), cache->bytes()};
 }
 
 Result<AdminReply> Client::Admin(AdminCall call) const {

@@ -3,17 +3,22 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/src/boot_time.h"
 #include "client/src/call.h"
 #include "kv/api/limits.h"
 #include "kv/base/check.h"
 #include "kv/base/process_exit.h"
+#include "kv/routing/cache/cache_table.h"
 
 namespace decree::detail {
 namespace {
 
+bool AreValid(const ReadOptions& options) {
+  return options.timeout.count() >= 0 && CheckRetry(options.retry);
+}
+
 bool MayReadHere(const ClientBackend& backend, const ReadOptions& options) {
-  return options.timeout.count() >= 0 && CheckRetry(options.retry) && !backend.OnOwnThread() &&
-         !IsExiting();
+  return AreValid(options) && !backend.OnOwnThread() && !IsExiting();
 }
 
 bool IsValidKey(std::string_view key) { return !key.empty() && key.size() <= kMaxKeyBytes; }
@@ -25,10 +30,21 @@ Result<Value> ValueOrNotFound(std::string_view key, ReadResult&& row) {
 
 }  // namespace
 
+std::optional<Result<Value>> GetCached(const CacheTable& cache, std::string_view key,
+                                       const ReadOptions& options) {
+  ReadResult row;
+  if (!AreValid(options) || !cache.Find(key, client::BootTime, row)) return std::nullopt;
+  return ValueOrNotFound(key, std::move(row));
+}
+
 std::optional<Result<Value>> GetHere(ClientBackend& backend, std::string_view key,
                                      const ReadOptions& options) {
   if (!IsValidKey(key) || !MayReadHere(backend, options)) return std::nullopt;
   ReadResult row;
+  const CacheTable* const cache = backend.Cache();
+  if (cache != nullptr && cache->Find(key, client::BootTime, row)) {
+    return ValueOrNotFound(key, std::move(row));
+  }
   const bool stale = ConsistencyOf(options) == Consistency::kStale;
   if (stale ? !backend.ReadStaleHere(key, row) : !backend.ReadHere(key, row)) return std::nullopt;
   return ValueOrNotFound(key, std::move(row));

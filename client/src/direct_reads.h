@@ -14,6 +14,9 @@
 
 namespace decree::detail {
 
+// Also for an asynchronous get, because it never blocks.
+std::optional<Result<Value>> GetCached(const CacheTable& cache, std::string_view key,
+                                       const ReadOptions& options);
 std::optional<Result<Value>> GetHere(ClientBackend& backend, std::string_view key,
                                      const ReadOptions& options);
 // Reuses the memory of `spare`, the rows of an earlier page.

@@ -72,6 +72,7 @@ class ForkSafeBackend final : public ClientBackend {
   bool Failed() const override { return inner_->Failed(); }
   bool Inherited() const override { return inner_->Inherited(); }
   std::uint64_t RestoresFollowed() const override { return inner_->RestoresFollowed(); }
+  CacheTable* Cache() const override { return Inherited() ? nullptr : inner_->Cache(); }
   void Close() override {
     if (!Inherited()) inner_->Close();
   }

@@ -4,17 +4,14 @@
 #include <ctime>
 #include <utility>
 
+#include "client/src/boot_time.h"
 #include "decree/client_backend.h"
 #include "kv/base/bug.h"
 #include "kv/base/process_exit.h"
 
 namespace decree::detail {
 
-LockLease::Time LockTime() {
-  timespec now{};
-  clock_gettime(CLOCK_BOOTTIME, &now);
-  return LockLease::Time(std::chrono::seconds(now.tv_sec) + std::chrono::nanoseconds(now.tv_nsec));
-}
+LockLease::Time LockTime() { return LockLease::Time(Duration{client::BootTime().ns}); }
 
 LockHolder::LockHolder(const Client& client, std::string key, std::string value,
                        LockOptions options, LockWrite acquired)

@@ -12,6 +12,7 @@
 #include "kv/api/shard_ranges.h"
 #include "kv/base/host_process.h"
 #include "kv/base/own_thread.h"
+#include "kv/routing/cache/cache_table.h"
 #include "kv/routing/map_fetcher.h"
 #include "kv/routing/send_window.h"
 
@@ -78,11 +79,13 @@ class PublishedRanges {
 
 class RemoteBackend : public ClientBackend, public std::enable_shared_from_this<RemoteBackend> {
  public:
-  RemoteBackend(std::vector<std::string> endpoints, Keys keys, Purpose purpose)
+  RemoteBackend(std::vector<std::string> endpoints, Keys keys, Purpose purpose,
+                std::uint64_t cache_bytes)
       : loop_(IoLoop::Start()),
         shared_(std::make_shared<LinkShared>()),
         endpoints_(std::move(endpoints)),
-        purpose_(purpose) {
+        purpose_(purpose),
+        cache_(cache_bytes == 0 ? nullptr : std::make_shared<CacheTable>(cache_bytes)) {
     shared_->keys = std::move(keys);
     shared_->restorer = purpose == Purpose::kRestore;
     MakeRouter(std::nullopt);
@@ -107,6 +110,7 @@ class RemoteBackend : public ClientBackend, public std::enable_shared_from_this<
   void Close() override;
   std::shared_ptr<const ShardRanges> KnownRanges() const override { return ranges_.Get(); }
   std::uint64_t RestoresFollowed() const override { return restores_followed_; }
+  CacheTable* Cache() const override { return cache_.get(); }
 
  private:
   const ForkDetector fork_;
@@ -128,6 +132,7 @@ class RemoteBackend : public ClientBackend, public std::enable_shared_from_this<
   std::shared_ptr<LinkShared> shared_;  // on the loop's thread only
   const std::vector<std::string> endpoints_;
   const Purpose purpose_;
+  const std::shared_ptr<CacheTable> cache_;  // may be null
   std::atomic<std::uint64_t> restores_followed_{0};
   const std::shared_ptr<OperationQueue> queue_ = std::make_shared<OperationQueue>();
   PublishedRanges ranges_;
@@ -273,6 +278,7 @@ void RemoteBackend::OnAdmin(const std::shared_ptr<AdminTry>& admin, RpcResponse 
 // On the loop's thread, never inside one of the Router's own callbacks. The Router goes last and
 // answers what is still pending.
 void RemoteBackend::CloseOnLoop() {
+  router_->ReleaseCache();
   const auto router = std::move(router_);
   const auto admin = std::move(admin_);
   admin_.clear();
@@ -321,8 +327,8 @@ Result<std::shared_ptr<ClientBackend>> ConnectRemote(const ClientOptions& option
   }
   auto keys = LoadKeys(options);
   if (!keys) return keys.error();
-  return std::shared_ptr<ClientBackend>(
-      std::make_shared<RemoteBackend>(std::move(endpoints), std::move(*keys), purpose));
+  return std::shared_ptr<ClientBackend>(std::make_shared<RemoteBackend>(
+      std::move(endpoints), std::move(*keys), purpose, options.cache_bytes));
 }
 
 }  // namespace decree::client

@@ -71,6 +71,11 @@ std::vector<Result<Value>> GetAll(const Client& client, const std::vector<std::s
   return found;
 }
 
+Error TouchOfAbsentKey(std::string_view key) {
+  return {Errc::kPreconditionFailed,
+          "the transaction failed to touch a key: " + detail::KeyNotFound(key).detail()};
+}
+
 txn::RangeCheck CheckOfRows(const KeyRange& range, const std::vector<Row>& stored,
                             const std::string& last) {
   txn::RangeCheck check = CoveredPart(range, last);
@@ -85,6 +90,10 @@ txn::RangeCheck CheckOfRows(const KeyRange& range, const std::vector<Row>& store
 }  // namespace
 
 Result<Value> Transaction::Get(std::string_view key) {
+  if (updates_.contains(key)) {
+    ApplyUpdate(std::string(key));
+    if (!read_status_) return read_status_.error();
+  }
   if (const auto written = writes_.find(key); written != writes_.end()) {
     const std::optional<std::string>& value = written->second.value;
     if (!value) return detail::KeyNotFound(key);
@@ -232,12 +241,16 @@ Result<ScanPage> Transaction::ScanOnce(ScanOptions& options) {
                        .limit = options.limit,
                        .reverse = options.reverse};
   if (const Status valid = CheckLimits(range); !valid) return valid.error();
+  const txn::ScanRange whole = CoveredPart(range, {}).range;
+  for (const auto& [key, update] : std::map(updates_)) {
+    if (whole.Contains(key)) ApplyUpdate(key);
+  }
+  if (!read_status_) return read_status_.error();
   ScanOptions request = options;
   const bool is_first = !HasRead();
   request.read = {.timeout = TimeLeft(),
                   .consistency = is_first ? Consistency::kLinearizable : Consistency::kPerShard,
                   .retry = retry_};
-  const txn::ScanRange whole = CoveredPart(range, {}).range;
   for (const auto& [key, write] : writes_) {
     if (!write.value && whole.Contains(key) && request.limit < kMaxScanRows) ++request.limit;
   }
@@ -294,12 +307,68 @@ Result<std::int64_t> Transaction::Add(std::string_view key, std::int64_t delta) 
 }
 
 void Transaction::Put(std::string_view key, std::string_view value, std::chrono::milliseconds ttl) {
+  if (updates_.contains(key)) ApplyUpdate(std::string(key));
   const auto [write, is_first] = writes_.try_emplace(std::string(key));
   write->second.value = value;
   if (is_first || ttl != kKeepTtl) write->second.ttl = ttl;
 }
 
-void Transaction::Del(std::string_view key) { writes_[std::string(key)] = {}; }
+void Transaction::Del(std::string_view key) {
+  if (updates_.contains(key)) ApplyUpdate(std::string(key));
+  writes_[std::string(key)] = {};
+}
+
+void Transaction::Increment(std::string_view key, std::int64_t delta,
+                            std::chrono::milliseconds ttl_if_new) {
+  const std::string name(key);
+  std::int64_t sum = 0;
+  if (__builtin_add_overflow(updates_[name].delta.value_or(0), delta, &sum)) {
+    ApplyUpdate(name);
+    sum = delta;
+  }
+  Update& update = updates_[name];
+  if (!update.delta) update.ttl_if_new = ttl_if_new;
+  update.delta = sum;
+  // An add cannot remove an expiry.
+  if (writes_.contains(key) || update.ttl == std::chrono::milliseconds::zero()) ApplyUpdate(name);
+}
+
+void Transaction::Touch(std::string_view key, std::chrono::milliseconds ttl) {
+  const std::string name(key);
+  Update& update = updates_[name];
+  update.must_exist = update.must_exist || !update.delta;
+  update.ttl = ttl;
+  if (writes_.contains(key) || (update.delta && ttl.count() == 0)) ApplyUpdate(name);
+}
+
+// Reads the key, and turns its update into a put. A failure ends the run.
+void Transaction::ApplyUpdate(const std::string& key) {
+  const Update update = updates_.extract(key).mapped();
+  const Result<Value> old = Get(key);
+  if (!old && old.error() != Errc::kNotFound) return;
+  if (!old && update.must_exist) {
+    if (read_status_) read_status_ = TouchOfAbsentKey(key);
+    return;
+  }
+  std::string value = old ? old->value : "0";
+  if (update.delta) {
+    const Result<std::int64_t> sum = AddToCounter(value, *update.delta);
+    if (!sum) return static_cast<void>(FailRead("increment a key", sum.error()));
+    value = std::to_string(*sum);
+  }
+  Put(key, value, update.ttl.value_or(old ? kKeepTtl : update.ttl_if_new));
+}
+
+// The updates come last in the batch.
+std::optional<Error> Transaction::MissingTouchedKey(const WriteBatch& batch,
+                                                    const Error& failure) const {
+  for (std::size_t i = batch.size() - updates_.size(); i < batch.size(); ++i) {
+    if (failure.detail().starts_with("operation " + std::to_string(i) + ":")) {
+      return TouchOfAbsentKey(batch.ops()[i].key);
+    }
+  }
+  return std::nullopt;
+}
 
 // Never zero, which would mean the client's default.
 std::chrono::milliseconds Transaction::TimeLeft() const {
@@ -335,6 +404,15 @@ WriteBatch Transaction::ToBatch(bool with_writes) const {
       batch.Del(key, options);
     }
   }
+  for (const auto& [key, update] : updates_) {
+    if (!update.delta) {
+      batch.Touch(key, update.ttl.value());
+    } else if (update.ttl) {
+      batch.Add(key, *update.delta, {.ttl = *update.ttl, .if_present = update.must_exist});
+    } else {
+      batch.Add(key, *update.delta, {.ttl_if_new = update.ttl_if_new});
+    }
+  }
   return batch;
 }
 
@@ -365,7 +443,13 @@ std::optional<Status> Transaction::RunOnce(const Function& function) {
   const auto committed =
       WithTimeoutHint(client_.Batch(batch, {.timeout = timeout, .retry = retry_}), timeout);
   if (committed) return Status();
-  if (committed.error() == Errc::kPreconditionFailed) return std::nullopt;
+  if (committed.error() == Errc::kPreconditionFailed) {
+    const std::optional<Error> missing = MissingTouchedKey(batch, committed.error());
+    // A failure names only one false condition. If a read was outdated too, another run may pass.
+    const WriteBatch checks = ToBatch(/*with_writes=*/false);
+    if (!missing || (!checks.empty() && !client_.Batch(checks, {TimeLeft()}))) return std::nullopt;
+    return Status(*missing);
+  }
   return Status(FailedTo("commit", committed.error(), RanOutOfTime(committed.error())));
 }
 

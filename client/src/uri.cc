@@ -3,6 +3,7 @@
 
 #include "decree/client.h"
 #include "kv/api/limits.h"
+#include "kv/base/byte_size.h"
 #include "kv/base/duration_text.h"
 #include "kv/base/url.h"
 
@@ -55,6 +56,12 @@ Status SetOption(const url::Parameter& parameter, ClientOptions& options) {
     options.insecure = value == "true";
     return {};
   }
+  if (name == "cache") {
+    const std::optional<std::uint64_t> bytes = ParseByteSize(value);
+    if (!bytes) return Bad("invalid size (expected a value such as 64MiB)", text);
+    options.cache_bytes = *bytes;
+    return {};
+  }
   std::string* const path = name == "tls-ca"       ? &options.tls_ca
                             : name == "tls-cert"   ? &options.tls_cert
                             : name == "tls-key"    ? &options.tls_key
@@ -62,7 +69,8 @@ Status SetOption(const url::Parameter& parameter, ClientOptions& options) {
                                                    : nullptr;
   if (path == nullptr) {
     return Bad(
-        "unknown URI option (expected timeout, tls-ca, tls-cert, tls-key, token-file or insecure)",
+        "unknown URI option (expected timeout, cache, tls-ca, tls-cert, tls-key, token-file or "
+        "insecure)",
         text);
   }
   if (value.empty()) return Bad("empty URI option (give it a value, or omit it)", text);

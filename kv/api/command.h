@@ -48,6 +48,9 @@ inline constexpr std::uint64_t kVersionsPerMs = 1000;
 // The `ttl_ms` of a put that keeps the key's expiry.
 inline constexpr auto kKeepTtlMs = static_cast<std::uint64_t>(kKeepTtl.count());
 
+// Format level 8. With this bit in the `ttl_ms` of an add, only a key that was absent gets the TTL.
+inline constexpr std::uint64_t kTtlIfNewBit = std::uint64_t{1} << 62;
+
 enum class ConditionKind : std::uint8_t {
   kNone = 0,
   kAbsent = 1,     // If-None-Match: *

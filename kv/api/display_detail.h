@@ -64,8 +64,8 @@ inline Status DisplayLimits(const Status& checked, std::uint64_t ttl_ms) {
 inline Status CheckBatchForDisplay(const std::vector<BatchOp>& ops) {
   const Status checked = CheckBatchLimits(ViewOf(ops));
   if (checked) return {};
-  const auto over = std::ranges::find_if(ops, ExceedsMaxTtl, &BatchOp::ttl_ms);
-  return DisplayLimits(checked, over == ops.end() ? 0 : over->ttl_ms);
+  const auto over = std::ranges::find_if(ops, ExceedsMaxTtl, TtlOf<std::string>);
+  return DisplayLimits(checked, over == ops.end() ? 0 : TtlOf(*over));
 }
 
 }  // namespace decree

@@ -56,7 +56,7 @@ Status CheckOp(const BatchOpView& op, std::size_t& range_keys) {
       op.condition.kind == ConditionKind::kNone) {
     return Error(Errc::kInvalidArgument, "a check needs a condition");
   }
-  return CheckWriteLimits(CommandKind::kPut, op.key, op.value, op.condition, op.ttl_ms);
+  return CheckWriteLimits(CommandKind::kPut, op.key, op.value, op.condition, TtlOf(op));
 }
 
 Status CheckScanCount(const char* what, std::size_t count, std::size_t limit) {

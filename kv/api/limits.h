@@ -28,6 +28,15 @@ namespace decree {
 
 inline constexpr std::uint64_t kMaxTtlMs = std::uint64_t{100} * 365 * 24 * 3600 * 1000;
 inline bool ExceedsMaxTtl(std::uint64_t ms) { return ms > kMaxTtlMs && ms != kKeepTtlMs; }
+template <class Bytes>
+bool SetsTtlIfNew(const BasicBatchOp<Bytes>& op) {
+  return op.kind == BatchOpKind::kAdd && (op.ttl_ms & kTtlIfNewBit) != 0;
+}
+// Without that mark.
+template <class Bytes>
+std::uint64_t TtlOf(const BasicBatchOp<Bytes>& op) {
+  return SetsTtlIfNew(op) ? op.ttl_ms ^ kTtlIfNewBit : op.ttl_ms;
+}
 // Numbers and lengths of an encoded command, at their longest, rounded up.
 inline constexpr std::size_t kCommandOverhead = 128;
 inline constexpr std::size_t kMaxCommandBytes =

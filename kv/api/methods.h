@@ -22,6 +22,12 @@ struct BackupClose;
 struct BackupOpen;
 struct BackupRead;
 struct BackupSlot;
+struct CacheFill;
+struct CacheFillResult;
+struct CachePoll;
+struct CacheRenewal;
+struct CacheRenewalResult;
+struct CacheRevocations;
 struct CommandResult;
 struct FrozenShard;
 struct ReadManyRequest;
@@ -132,7 +138,10 @@ struct MethodTraits {
   ROW(kTakeReadSnapshot, 29, kReaders, kRange, kOther, TakeReadSnapshot, TakenReadSnapshot)    \
   ROW(kReleaseReadSnapshot, 30, kReaders, kWorker, kOther, ReleaseReadSnapshot, void)          \
   ROW(kReadSnapshotStep, 31, kMembers, kWorker, kOther, node::ReadSnapshotStep,                \
-      node::ReadSnapshotStepResult)
+      node::ReadSnapshotStepResult)                                                            \
+  ROW(kFillCache, 32, kReaders, kRange, kGet, CacheFill, CacheFillResult)                      \
+  ROW(kPollCache, 33, kReaders, kWorker, kPoll, CachePoll, CacheRevocations)                   \
+  ROW(kRenewCache, 34, kReaders, kWorker, kPoll, CacheRenewal, CacheRenewalResult)
 
 // NOLINTBEGIN(bugprone-macro-parentheses): the arguments are names and types
 #define DECREE_METHOD_TRAITS(name, number, callers, executor, load, request, response)          \

@@ -49,6 +49,7 @@ struct Draft {
   std::optional<std::uint64_t> if_version;
   bool if_absent = false;
   std::optional<std::uint64_t> ttl_ms;  // 0: "never"
+  std::optional<std::uint64_t> ttl_if_new_ms;
 };
 
 Status SetBytes(std::string_view name, const json::value& value,
@@ -79,20 +80,25 @@ Status SetVersion(const json::value& value, Draft* draft) {
   return {};
 }
 
-Status SetTtl(const json::value& value, Draft* draft) {
+Status SetDuration(std::string_view name, const json::value& value,
+                   std::optional<std::uint64_t>* duration_ms) {
   if (!value.is_string()) {
-    return Bad("\"ttl\" must be a string such as \"30s\", found " + JsonTypeName(value));
+    return Bad(Quoted(name) + " must be a string such as \"30s\", found " + JsonTypeName(value));
   }
-  if (TextOf(value) == "never") return draft->ttl_ms = 0, Status();
-  if (TextOf(value) == "keep") return draft->ttl_ms = kKeepTtlMs, Status();
   const double ms = std::round(ParseMilliseconds(TextOf(value)).value_or(0));
-  if (ms > static_cast<double>(kMaxTtlMs)) return Bad("\"ttl\" must be at most 36500d");
+  if (ms > static_cast<double>(kMaxTtlMs)) return Bad(Quoted(name) + " must be at most 36500d");
   if (ms < 1) {
-    return Bad("\"ttl\" must be a duration such as \"30s\", found " +
+    return Bad(Quoted(name) + " must be a duration such as \"30s\", found " +
                Excerpt(json::serialize(value)));
   }
-  draft->ttl_ms = static_cast<std::uint64_t>(ms);
+  *duration_ms = static_cast<std::uint64_t>(ms);
   return {};
+}
+
+Status SetTtl(const json::value& value, Draft* draft) {
+  if (TextOf(value) == "never") return draft->ttl_ms = 0, Status();
+  if (TextOf(value) == "keep") return draft->ttl_ms = kKeepTtlMs, Status();
+  return SetDuration("ttl", value, &draft->ttl_ms);
 }
 
 Status SetDelta(const json::value& value, Draft* draft) {
@@ -105,9 +111,9 @@ Status SetDelta(const json::value& value, Draft* draft) {
 }
 
 Status SetField(std::string_view name, const json::value& value, Draft* draft) {
-  constexpr std::array<std::string_view, 10> kFields = {
-      "op",         "key",       "key_b64", "value", "value_b64",
-      "if_version", "if_absent", "ttl",     "delta", "token"};
+  constexpr std::array<std::string_view, 11> kFields = {
+      "op",        "key", "key_b64",    "value", "value_b64", "if_version",
+      "if_absent", "ttl", "ttl_if_new", "delta", "token"};
   if (!std::ranges::contains(kFields, name)) return Bad("unknown field " + Quoted(Excerpt(name)));
   if (value.is_null()) return {};  // not set
   if (name == "op") return draft->op = AsciiLower(std::string(TextOf(value))), Status();
@@ -116,6 +122,7 @@ Status SetField(std::string_view name, const json::value& value, Draft* draft) {
   if (name == "token") return SetBytes(name, value, &draft->token);
   if (name == "if_version") return SetVersion(value, draft);
   if (name == "ttl") return SetTtl(value, draft);
+  if (name == "ttl_if_new") return SetDuration(name, value, &draft->ttl_if_new_ms);
   if (name == "delta") return SetDelta(value, draft);
   if (!value.is_bool()) {
     return Bad("\"if_absent\" must be true or false, found " + JsonTypeName(value));
@@ -200,6 +207,11 @@ Result<BatchOp> ParseOp(const json::value& value, UnknownNulls unknown_nulls) {
         CheckOperand(*traits, Operand::kRange, "token", draft.token.has_value()),
         CheckConditions(*traits, draft), CheckTtl(*traits, draft.ttl_ms)}) {
     if (!checked) return checked.error();
+  }
+  if (draft.ttl_if_new_ms) {
+    if (op.kind != BatchOpKind::kAdd) return Bad(R"("ttl_if_new" is only valid for add)");
+    if (draft.ttl_ms) return Bad(R"("ttl" and "ttl_if_new" cannot be combined)");
+    op.ttl_ms = *draft.ttl_if_new_ms | kTtlIfNewBit;
   }
   if (draft.token) return txn::ParseRangeToken(*draft.token);
   op.value = draft.delta ? std::to_string(*draft.delta) : std::move(draft.value).value_or("");

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "kv/api/cache.h"
 #include "kv/api/command.h"
 #include "kv/api/read_many.h"
 #include "kv/api/rpc.h"
@@ -21,6 +22,7 @@
 
 namespace decree {
 
+class CacheTable;         // kv/routing/cache/cache_table.h
 struct KeyRange;          // kv/routing/key_scan.h
 struct ReadSnapshotId;    // kv/api/read_snapshot.h
 struct TakeReadSnapshot;  // likewise
@@ -79,6 +81,8 @@ struct Operation {
   std::shared_ptr<const TakeReadSnapshot> take = nullptr;  // take snapshot
   // Get many, scan range, count: reads each shard by itself, and returns the `parts` of the read.
   bool with_parts = false;
+  // Get: the cache that has missed, and that may keep the answer. A Router fills only one cache.
+  std::shared_ptr<CacheTable> cache = nullptr;
 };
 
 // A call to a shard's leader that is safe to repeat, and so needs no session. If a leader answers,
@@ -127,6 +131,7 @@ struct OperationResult {
   RefusalCause cause = RefusalCause::kNone;                  // of the last refusal
   RecordSum sum = {};                                        // count, if it was asked for
   std::shared_ptr<const ReadSnapshotId> snapshot = nullptr;  // take snapshot
+  CacheTerms cache_terms = {};                               // a get that fills a cache
 };
 // By reference, as a result is large and passes through several hands.
 using OperationCallback = std::function<void(OperationResult&&)>;

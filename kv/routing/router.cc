@@ -6,6 +6,7 @@
 #include "kv/api/display_detail.h"
 #include "kv/api/limits.h"
 #include "kv/routing/bulk_queue.h"
+#include "kv/routing/cache/cache_client.h"
 #include "kv/routing/consistent_read.h"
 #include "kv/routing/idempotency.h"
 #include "kv/routing/keyed_batch.h"
@@ -71,11 +72,13 @@ class Router::Runner final : public OperationRunner {
         caller_(std::make_shared<Caller>(executor, courier, table_, options)),
         bulk_(*this),
         renewer_(*this),
+        cache_(*this),
         watches_(std::make_shared<WatchHub>(*this, courier)) {}
 
   Executor& executor() override { return executor_; }
   RoutingTable& table() override { return table_; }
   Caller& caller() override { return *caller_; }
+  CacheClient& cache() { return cache_; }
   std::size_t under_way() const { return caller_->under_way() + composites_.size(); }
 
   std::uint64_t CheckAndStart(Operation&& operation, OperationCallback&& done) {
@@ -113,7 +116,9 @@ class Router::Runner final : public OperationRunner {
     const std::optional<OnceToken> once = TokenOf(operation);
     switch (operation.kind) {
       case OperationKind::kGet:
-        return operation.snapshot ? of_snapshot() : send(MakeGetRequest(std::move(operation)));
+        if (operation.snapshot) return of_snapshot();
+        if (operation.cache) return cache_.Get(std::move(operation), std::move(done));
+        return send(MakeGetRequest(std::move(operation)));
       case OperationKind::kTakeSnapshot:
         if (operation.renews) done = Renewing(*operation.take, std::move(done));
         return of_snapshot();
@@ -166,6 +171,7 @@ class Router::Runner final : public OperationRunner {
     closed_ = true;
     bulk_.Close();
     renewer_.Close();
+    cache_.Close();
     watches_->Close(ClosingError());
     caller_->Close(ClosingError());
     while (!composites_.empty()) composites_.begin()->second->Cancel(ClosingError());
@@ -211,6 +217,7 @@ class Router::Runner final : public OperationRunner {
   const std::shared_ptr<Caller> caller_;
   BulkQueue bulk_;
   SnapshotRenewer renewer_;
+  CacheClient cache_;
   const std::shared_ptr<WatchHub> watches_;
   std::map<std::uint64_t, std::shared_ptr<CompositeOperation>> composites_;
   std::uint64_t last_composite_ = kCompositeBit;
@@ -233,6 +240,8 @@ void Router::Cancel(std::uint64_t id) {
 }
 
 std::size_t Router::under_way() const { return runner_->under_way(); }
+
+void Router::ReleaseCache() { runner_->cache().Release(); }
 
 // The copy keeps the table alive if a callback destroys the Router.
 void Router::OfferMap(std::shared_ptr<const ShardMap> map) {

@@ -38,6 +38,9 @@ class Router {
   void Cancel(std::uint64_t id);
   // Zero if nothing but watches is in progress.
   std::size_t under_way() const;
+  // Ends the use of Operation::cache for good, and tells the leaders, so that no write waits for
+  // it.
+  void ReleaseCache();
 
   // A newer map, from whoever heard of it. Older ones are ignored.
   void OfferMap(std::shared_ptr<const ShardMap> map);

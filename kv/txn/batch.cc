@@ -76,16 +76,17 @@ void AppendResult(const BatchOpView& op, std::size_t ops, KeyState& current, Sha
 }
 
 BatchOpResult ExecuteWrite(const BatchOpView& op, const KeyState& current, KeyStore& keys) {
-  const WallMs expiry = ExpiryAfter(keys.time().now, op.ttl_ms, current);
+  const WallMs expiry = ExpiryAfter(keys.time().now, TtlOf(op), current);
   switch (op.kind) {
     case BatchOpKind::kPut:
       return keys.Put(op.key, op.value, expiry, current);
     case BatchOpKind::kDelete:
       return keys.Delete(op.key, current);
-    case BatchOpKind::kAdd:
-      return keys.Put(op.key, current.value,
-                      op.ttl_ms == 0 && current.live ? current.head.expires_at_ms : expiry,
-                      current);
+    case BatchOpKind::kAdd: {
+      const bool if_new = SetsTtlIfNew(op) && !DECREE_BUG(TTL_IF_NEW_RENEWED);
+      const bool keeps = current.live && (op.ttl_ms == 0 || if_new);
+      return keys.Put(op.key, current.value, keeps ? current.head.expires_at_ms : expiry, current);
+    }
     case BatchOpKind::kTouch:
       return keys.Put(op.key, current.value, expiry, current);
     case BatchOpKind::kCheck:

@@ -49,6 +49,22 @@ bool SameRegistration(const NodeRecord& known, const NodeRecord& said) {
          });
 }
 
+// The state must have it, because a later leader gets no report from a node that has crashed.
+bool HasOtherEphemeralMark(const PlacementState& state, const NodeReport& report) {
+  const NodeRecord* known = state.Node(report.node.id);
+  return known != nullptr && known->state != NodeState::kRemoved &&
+         known->ephemeral != report.ephemeral && state.format_level() >= kFormatLevel8;
+}
+
+// It cannot hand a vote over while another voter is dead, and it will not wait for the repair
+// delay.
+bool IsEphemeralNodeLeaving(const PlacementState& state) {
+  return std::ranges::any_of(state.nodes(), [](const auto& item) {
+    const NodeRecord& node = item.second;
+    return node.ephemeral && node.state == NodeState::kDraining && !node.dead();
+  });
+}
+
 // A node is unknown if its join was lost with the placement group's majority.
 bool NeedsRegistration(const PlacementState& state, const NodeRecord& reported) {
   const NodeRecord* known = state.Node(reported.id);
@@ -131,6 +147,8 @@ ClusterMonitor::Receipt ClusterMonitor::OnReport(const PlacementState& state, No
   Receipt receipt;
   if (NeedsRegistration(state, report.node) && proposing_.insert(node).second) {
     receipt.registration = {node, RegisterNode{report.node}};
+  } else if (HasOtherEphemeralMark(state, report) && proposing_.insert(node).second) {
+    receipt.registration = {node, SetEphemeral{node, report.ephemeral}};
   }
   if (state.Node(node) == nullptr) return receipt;
   if (!std::ranges::is_sorted(report.replicas, {}, &ReplicaReport::key)) {
@@ -186,7 +204,7 @@ std::vector<ClusterMonitor::Proposal> ClusterMonitor::Tick(const PlacementState&
   for (const auto& [id, node] : state.nodes()) {
     known_since_.try_emplace(id, now);
     if (!IsExpected(node) || SilenceOf(id, now) <= options_.suspect_after) continue;
-    if (!Silent(id, now) && !HasSuccessor(state, node)) continue;
+    if (!Silent(id, now) && !CannotReturn(state, node)) continue;
     SOMETIMES(node_declared_dead);
     const std::string seconds = std::to_string(SilenceOf(id, now) / 1s);
     propose(id, SetNodeState{id, NodeState::kDead, "no report for " + seconds + " s"});
@@ -196,9 +214,21 @@ std::vector<ClusterMonitor::Proposal> ClusterMonitor::Tick(const PlacementState&
     propose(id, SetNodeState{id, NodeState::kDrained,
                              "nothing is left on it" + DrainTime(state, id, time_ms)});
   }
+  for (const auto& [id, node] : state.nodes()) {
+    const bool gone = node.ephemeral && node.state != NodeState::kRemoved && Silent(id, now);
+    if (!gone || node.maintained(time_ms) || state.HoldsReplicas(id)) continue;
+    SOMETIMES(ephemeral_node_forgotten);
+    propose(id, SetNodeState{id, NodeState::kRemoved, "it was ephemeral, and is gone"});
+  }
   MonitorHistory history = Save(state, now, time_ms);
   if (IsOutdated(state.monitor_history(), history)) propose({}, std::move(history));
   return proposals;
+}
+
+bool ClusterMonitor::AwaitsEphemeralMark(const PlacementState& state) const {
+  return std::ranges::any_of(proposing_, [&](NodeId node) {
+    return reports_.contains(node) && HasOtherEphemeralMark(state, reports_.at(node).report);
+  });
 }
 
 void ClusterMonitor::Restore(const MonitorHistory& history, Instant now, WallMs time_ms) {
@@ -387,9 +417,9 @@ ClusterView ClusterMonitor::View(const PlacementState& state, Instant now, WallM
     view.alive[id] = Alive(id, now);
     const bool maintained = node.maintained(time_ms);
     if (maintained) view.maintained.insert(id);
-    view.dead_for_good[id] =
-        !maintained && node.dead() &&
-        (HasSuccessor(state, node) || overdue(node.dead_since_ms, SilenceOf(id, now)));
+    view.dead_for_good[id] = !maintained && node.dead() &&
+                             (CannotReturn(state, node) || IsEphemeralNodeLeaving(state) ||
+                              overdue(node.dead_since_ms, SilenceOf(id, now)));
     for (const DiskRecord& disk : node.disks) {
       const bool missing = disk.missing_since_ms != 0;
       if (missing && !overdue(disk.missing_since_ms, {})) {

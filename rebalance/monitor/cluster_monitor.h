@@ -68,6 +68,8 @@ class ClusterMonitor {
   bool WantsAllShards(NodeId node) const {
     return reports_.contains(node) && reports_.at(node).report.profile.all_shards;
   }
+  // Until this is false, a plan could give an ephemeral node too many votes.
+  bool AwaitsEphemeralMark(const PlacementState& state) const;
   // Nodes that should be up but are not alive. Nothing may be planned without them.
   std::vector<NodeId> Unheard(const PlacementState& state, Instant now) const;
   // Until this is false, the monitor would call nodes down that are not.

@@ -191,6 +191,7 @@ struct NodeReport {
   NodeProfile profile = {};                // likewise
   std::vector<NodeWarning> warnings = {};  // NOLINT(*-redundant-member-init): in WarningSection
   BackupReport backup = {};                // likewise
+  bool ephemeral = false;                  // likewise, from format level 8 on
   DECREE_FIELDS(node, disks, replicas, map_version, move_share, admin_http, tokens, guarded)
 };
 

@@ -353,8 +353,14 @@ Action Situation::AfterDigests(const std::string& digest) const {
   std::set<ReplicaId> caught_up = CaughtUpLearners();
   const auto after = [&] {
     return MembersAfter(move_, config,
-                        {caught_up, {}, {}, view_.replicas_wanted, view_.zones, view_.maintained,
-                         view_.all_shards});
+                        {caught_up,
+                         {},
+                         {},
+                         view_.replicas_wanted,
+                         view_.zones,
+                         view_.maintained,
+                         view_.all_shards,
+                         view_.minority});
   };
   if (SealCompletes(after())) return seal;
   for (const auto& [id, status] : view_.others) {
@@ -388,10 +394,9 @@ NextMembers Situation::MembersAfterSeal(const std::set<ReplicaId>& caught_up) co
   const consensus::Config& config = view_.leader->config;
   const ReplicaId leader = view_.leader_member ? view_.leader_member->id : ReplicaId{};
   const auto after = [&](const std::set<ReplicaId>& dead) {
-    return MembersAfter(
-        move_, config,
-        {caught_up, dead, leader, view_.replicas_wanted, view_.zones, view_.maintained,
-         view_.all_shards});
+    return MembersAfter(move_, config,
+                        {caught_up, dead, leader, view_.replicas_wanted, view_.zones,
+                         view_.maintained, view_.all_shards, view_.minority});
   };
   std::set<ReplicaId> dead;
   for (const auto& [id, why] : view_.others_gone) dead.insert(id);

@@ -86,6 +86,7 @@ struct MoveView {
   NodeZones zones;
   std::set<NodeId> maintained;  // nodes under maintenance
   std::set<NodeId> all_shards;  // nodes that want a voter of every shard
+  std::set<NodeId> minority;    // as in MemberFacts
   // What the shard's other replicas say: which voter can take over, which learners are caught up.
   std::map<ReplicaId, ReplicaStatus> others;
   std::map<ReplicaId, ReplicaStatus> twins;  // of a split

@@ -5,6 +5,7 @@
 
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
+#include "rebalance/move/move_members.h"
 #include "rebalance/placement/display_text.h"
 
 namespace decree::rebalance {
@@ -186,6 +187,7 @@ MoveController::Output MoveController::Poll(const PlacementState& state, Conditi
     if (id == move.target.replica) view_.target_gone = gone;
   }
   disk_bytes_ = conditions.disk_bytes;
+  view_.minority = MinorityNodes(state, conditions.all_shards, view_.replicas_wanted);
   if (move.shard != kPlacementShard) view_.all_shards = std::move(conditions.all_shards);
   polled_ = ParticipantsOf(state, move);
   std::erase_if(

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <span>
+#include <tuple>
+#include <utility>
 
 #include "kv/base/bug.h"
 #include "kv/base/mark.h"
@@ -53,7 +55,41 @@ void GiveVotesToReaders(std::vector<consensus::Member>& able, std::size_t votes,
   }
 }
 
+// The last voters of the minority give their votes up, and those that want all shards last of all.
+void LimitMinority(std::vector<consensus::Member>& able, std::size_t votes,
+                   const MemberFacts& facts) {
+  const std::span voters = std::span(able).first(votes);
+  const auto in_minority = [&](const auto& member) { return facts.minority.contains(member.node); };
+  for (consensus::Member& learner : std::span(able).subspan(votes)) {
+    if (std::cmp_less_equal(std::ranges::count_if(voters, in_minority), votes / 2)) return;
+    if (in_minority(learner)) continue;
+    std::swap(learner, *std::ranges::max_element(voters, {}, [&](const consensus::Member& voter) {
+                return std::tuple(in_minority(voter), !facts.all_shards.contains(voter.node),
+                                  &voter);
+              }));
+  }
+}
+
 }  // namespace
+
+std::set<NodeId> MinorityNodes(const PlacementState& state, const std::set<NodeId>& all_shards,
+                               std::size_t replicas) {
+  for (const bool with_readers : {VotesOf(replicas) > 1, false}) {
+    std::set<NodeId> minority;
+    std::size_t others = 0;
+    for (const auto& [id, node] : state.nodes()) {
+      if (node.state == NodeState::kRemoved) continue;
+      if (node.ephemeral || (with_readers && all_shards.contains(id))) {
+        minority.insert(id);
+      } else if (node.state == NodeState::kUp &&
+                 std::ranges::any_of(node.disks, &DiskRecord::takes_replicas)) {
+        ++others;
+      }
+    }
+    if (others > VotesOf(replicas) / 2 && !DECREE_BUG(MINORITY_IGNORED)) return minority;
+  }
+  return {};
+}
 
 std::size_t LargestZone(const std::vector<consensus::Member>& members, const NodeZones& zones) {
   std::size_t largest = 0;
@@ -88,6 +124,7 @@ NextMembers MembersAfter(const MoveRecord& move, const consensus::Config& config
   while (!DECREE_BUG(VOTES_IGNORE_ZONES) && ExchangeVote(able, votes, facts.zones)) {
   }
   GiveVotesToReaders(able, votes, facts);
+  LimitMinority(able, votes, facts);
   if (votes == 1 && !DECREE_BUG(MAINTENANCE_KEEPS_VOTE)) {
     const auto in_service = std::ranges::find_if(
         able, [&](const auto& member) { return !facts.maintained.contains(member.node); });

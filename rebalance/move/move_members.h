@@ -26,13 +26,22 @@ struct MemberFacts {
   NodeZones zones = {};
   std::set<NodeId> maintained = {};  // nodes under maintenance
   std::set<NodeId> all_shards = {};  // nodes that want a voter of every shard
+  std::set<NodeId> minority = {};    // see MinorityNodes
 };
+
+// The nodes that together must hold only a minority of a group's voters, because they come and go
+// with an application: the ephemeral ones and those with all_shards. If the others are too few for
+// a quorum, it is only the ephemeral ones, and if the rest is still too few, none. A sole voter
+// survives no loss anyway, so all_shards gets it.
+std::set<NodeId> MinorityNodes(const PlacementState& state, const std::set<NodeId>& all_shards,
+                               std::size_t replicas);
 
 // The members after `move`: its source is gone; voters stay voters; the target, then the other
 // learners caught up, get votes until the number wanted is reached, or the largest odd one below
 // it. Only a move that sheds a copy leaves fewer voters than there were. Then a learner takes a
 // voter's vote wherever that spreads the voters better over the zones, or no worse if its node
-// wants all shards; or if the only voter is under maintenance.
+// wants all shards; or if the minority has too many votes; or if the only voter is under
+// maintenance.
 NextMembers MembersAfter(const MoveRecord& move, const consensus::Config& config,
                          const MemberFacts& facts);
 

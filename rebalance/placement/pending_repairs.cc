@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <functional>
 
+#include "kv/base/bug.h"
+
 namespace decree::rebalance {
 namespace {
 
@@ -40,7 +42,9 @@ PendingRepair Schedule(PendingRepair repair, const PlacementState& state, bool r
   if (!state.settings().repair) {
     repair.reason += "; repair is switched off";
   } else if (!replaceable) {
-    repair.reason += "; no other node can take its replicas, so bring it back or add a node";
+    const bool is_gone = !repair.disk && state.Node(repair.node)->ephemeral;
+    repair.reason += "; no other node can take its replicas, so ";
+    repair.reason += is_gone ? "add a node" : "bring it back or add a node";
   } else if (due <= now) {
     repair.starts_in_s = 0;
     repair.reason += "; repair is due, see `decree move list` and `decree plan --explain`";
@@ -53,7 +57,8 @@ PendingRepair Schedule(PendingRepair repair, const PlacementState& state, bool r
 
 }  // namespace
 
-bool HasSuccessor(const PlacementState& state, const NodeRecord& node) {
+bool CannotReturn(const PlacementState& state, const NodeRecord& node) {
+  if (node.ephemeral && !DECREE_BUG(EPHEMERAL_NODE_AWAITED)) return true;
   return !node.name.empty() && std::any_of(state.nodes().upper_bound(node.id), state.nodes().end(),
                                            [&node](const auto& item) {
                                              const NodeRecord& later = item.second;
@@ -75,7 +80,7 @@ std::vector<PendingRepair> FindPendingRepairs(const PlacementState& state, WallM
     const NodeRecord& node = item.second;
     if (node.dead()) {
       add({node.id, {}, {}, "node " + ToString(node.id) + " is dead"},
-          std::max(HasSuccessor(state, node) ? 0 : node.dead_since_ms + delay_ms,
+          std::max(CannotReturn(state, node) ? 0 : node.dead_since_ms + delay_ms,
                    node.maintained_until_ms),
           [&](const ReplicaPlace& place) { return place.node == node.id; });
       continue;

@@ -20,8 +20,8 @@ struct PendingRepair {
 // `now` is replicated time.
 std::vector<PendingRepair> FindPendingRepairs(const PlacementState& state, WallMs now);
 
-// Whether a later node has its name and address, as a container has after losing its volume. If the
-// earlier one is silent, there is no reason to wait for its return.
-bool HasSuccessor(const PlacementState& state, const NodeRecord& node);
+// Whether it is ephemeral, or a later node has its name and address, as a container has after
+// losing its volume. If such a node is silent, there is no reason to wait for its return.
+bool CannotReturn(const PlacementState& state, const NodeRecord& node);
 
 }  // namespace decree::rebalance

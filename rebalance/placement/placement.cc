@@ -137,6 +137,11 @@ void Describe(const SetDiskUse& change, DecreeRecord& record) {
   record.kind = kKinds[static_cast<std::size_t>(change.use)];
   record.reason = "disk " + std::to_string(change.disk) + " of node " + ToString(change.node);
 }
+void Describe(const SetEphemeral& change, DecreeRecord& record) {
+  record.kind = "node_ephemeral";
+  record.reason =
+      "node " + ToString(change.node) + (change.ephemeral ? " is ephemeral" : " is permanent");
+}
 void Describe(const Maintain& change, DecreeRecord& record) {
   record.kind = "node_maintain";
   record.reason = "node " + ToString(change.node) + " for " + std::to_string(change.for_ms) + " ms";
@@ -256,12 +261,19 @@ std::uint32_t PlacementState::PlacementCopies() const {
 
 // A dead node may come back, and counts until somebody drains it.
 std::uint32_t PlacementState::WantedCopies(ShardId shard, const std::set<NodeId>& leaving) const {
-  if (shard != kPlacementShard) return settings_.replicas;
+  // The replicas of an ephemeral node go with it, whether or not another node can take them. Fewer
+  // voters are then better than as many of which one is gone for good.
+  const bool shrinks = std::ranges::any_of(nodes_, [&](const auto& item) {
+    return item.second.ephemeral && (item.second.drains() || leaving.contains(item.first));
+  });
+  if (shard != kPlacementShard && !shrinks) return settings_.replicas;
   const auto stay = std::count_if(nodes_.begin(), nodes_.end(), [&](const auto& item) {
     const NodeState state = item.second.state;
-    return !leaving.contains(item.first) && (state == NodeState::kUp || state == NodeState::kDead);
+    const bool may_return = state == NodeState::kDead && !(shrinks && item.second.ephemeral);
+    return !leaving.contains(item.first) && (state == NodeState::kUp || may_return);
   });
-  return static_cast<std::uint32_t>(std::clamp<std::ptrdiff_t>(stay, 1, PlacementCopies()));
+  const std::uint32_t most = shard == kPlacementShard ? PlacementCopies() : settings_.replicas;
+  return static_cast<std::uint32_t>(std::clamp<std::ptrdiff_t>(stay, 1, most));
 }
 
 CommandResult PlacementState::Apply(Slot slot, WallMs time_ms, const PlacementCommand& command) {

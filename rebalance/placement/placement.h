@@ -109,6 +109,8 @@ class PlacementState {
   std::uint32_t PlacementCopies() const;
   // Why a drain of these nodes could not end well; empty if it can.
   std::string DrainProblem(const std::set<NodeId>& leaving) const;
+  // Such nodes go in any case, so their drain saves the replicas that it can.
+  bool AreEphemeral(const std::set<NodeId>& nodes) const;
   // A replica of some shard lives there, or a move is bringing one. `disk` 0: on any of its disks.
   bool HoldsReplicas(NodeId id, Incarnation disk = {}) const;
   const DiskRecord* Disk(const ReplicaPlace& place) const;
@@ -158,6 +160,8 @@ class PlacementState {
   CommandResult On(const BeginRestore& change, const Moment& now);
   CommandResult On(const EndRestore& change, const Moment& now);
   CommandResult On(const SetBackupSchedule& change, const Moment& now);
+  CommandResult On(const SetEphemeral& change, const Moment& now);
+  void ForgetOldEphemeralNodes();
   CommandResult On(const SetShutdown& change, const Moment& now);
   void SetShutdownPhase(ShutdownPhase phase, const Moment& now);
   void RestartShutdown(const Moment& now);
@@ -199,6 +203,7 @@ class PlacementState {
   void SetSplitSettings(const SplitSettings& split);
   void TouchDiskHighMark();
   void SetFollowerReads(bool on);
+  void TouchEphemeral(NodeId node);
   void TouchDiskUse(NodeId node, std::uint32_t disk);
   void TouchRoots();
   void TouchSplitWaits();

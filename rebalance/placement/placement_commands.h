@@ -235,13 +235,20 @@ struct BootstrapToRestore {
   std::variant<BootstrapAtLevel, Founding> bootstrap;
   DECREE_FIELDS(bootstrap)
 };
+// Level 8: whether the node's disks are gone once it stops. It also forgets such nodes that were
+// removed long ago.
+struct SetEphemeral {
+  NodeId node;
+  bool ephemeral = true;
+  DECREE_FIELDS(node, ephemeral)
+};
 using PlacementChange =
     std::variant<Bootstrap, RegisterNode, SetNodeState, StartMove, AdvanceMove, CancelMove,
                  ChangeSettings, PauseMove, Maintain, ApprovePlan, NoteTransfer, RememberAnswer,
                  FollowLog, SetToken, DropToken, BootstrapAtLevel, JoinAtLevel, RaiseFormatLevel,
                  NoteComparison, ChangeLevel3Settings, StartSplit, SetSplitWaits, Founding,
                  ChangeLevel5Settings, SetDiskUse, MonitorHistory, BootstrapToRestore, BeginRestore,
-                 EndRestore, SetBackupSchedule, SetShutdown>;
+                 EndRestore, SetBackupSchedule, SetShutdown, SetEphemeral>;
 struct PlacementCommand {
   NodeId proposer;
   PlacementChange change;

@@ -130,6 +130,7 @@ CommandResult PlacementState::AddNode(const NodeRecord& node, const Moment& now)
   record.id = id;
   record.state = NodeState::kUp;
   record.dead_since_ms = 0;
+  record.ephemeral = false;
   if (record.name.empty()) record.name = "node-" + ToString(id);
   TouchNode(id);
   TouchMap(now);
@@ -151,6 +152,7 @@ CommandResult PlacementState::UpdateNode(NodeRecord& known, const NodeRecord& to
   next.state = known.state == NodeState::kDead ? NodeState::kUp : known.state;
   next.dead_since_ms = 0;
   next.maintained_until_ms = known.maintained_until_ms;
+  next.ephemeral = known.ephemeral;
   if (next.name.empty()) next.name = known.name;
   if (known.dead()) SOMETIMES(placement_dead_node_came_back);
   if (Encode(next) == Encode(known)) return Accept(known.id.value, "nothing new");
@@ -222,6 +224,10 @@ std::size_t PlacementState::CopiesOf(const ShardRecord& shard) const {
   return there ? published : published + 1;
 }
 
+bool PlacementState::AreEphemeral(const std::set<NodeId>& nodes) const {
+  return std::ranges::all_of(nodes, [this](NodeId id) { return Node(id) && Node(id)->ephemeral; });
+}
+
 // Every copy of a shard needs a node of its own: those that stay must be as many as its copies, but
 // for those that are too many anyway. A copy that is gone and had no vote needs none.
 std::string PlacementState::DrainProblem(const std::set<NodeId>& leaving) const {
@@ -242,6 +248,7 @@ std::string PlacementState::DrainProblem(const std::set<NodeId>& leaving) const 
         std::min<std::size_t>(CopiesOf(shard), WantedCopies(shard_id, leaving));
     if (!here || stay <= left) return {};
     if (left == 0) return "no other node is up: its copies have nowhere to go";
+    if (AreEphemeral(leaving)) return {};
     if (shard_id == kPlacementShard) {
       return name + " needs " + std::to_string(stay) + " copies, and only " + std::to_string(left) +
              " other nodes are up: add a node, or bring back or drain the dead ones first";
@@ -338,6 +345,39 @@ CommandResult PlacementState::On(const Maintain& change, const Moment& now) {
   node.maintained_until_ms = change.for_ms == 0 ? 0 : now.time_ms + change.for_ms;
   TouchNode(change.node);
   return Accept();
+}
+
+CommandResult PlacementState::On(const SetEphemeral& change, const Moment& /*now*/) {
+  const auto found = nodes_.find(change.node);
+  if (found == nodes_.end()) return Refuse(Errc::kNotFound, "no node " + ToString(change.node));
+  found->second.ephemeral = change.ephemeral;
+  TouchEphemeral(change.node);
+  ForgetOldEphemeralNodes();
+  return Accept();
+}
+
+// Each deploy would otherwise leave records for ever. The newest stay, so that no id is given out
+// again, and so does that of node 1, which guards against a second founding.
+void PlacementState::ForgetOldEphemeralNodes() {
+  constexpr std::size_t kRemembered = 64;
+  std::vector<NodeId> removed;
+  for (const auto& [id, node] : nodes_) {
+    if (node.ephemeral && node.state == NodeState::kRemoved && id != NodeId{1})
+      removed.push_back(id);
+  }
+  removed.resize(removed.size() - std::min(removed.size(), kRemembered));
+  for (const auto& [id, move] : moves_) {
+    std::erase(removed, move.source.node);
+    std::erase(removed, move.target.node);
+  }
+  for (const NodeId id : removed) {
+    const std::vector<DiskRecord>& disks = nodes_.at(id).disks;
+    for (std::uint32_t disk = 0; disk < disks.size(); ++disk) TouchDiskUse(id, disk);
+    TouchEphemeral(id);
+    TouchNode(id);
+    nodes_.erase(id);
+    drains_began_.erase(id);
+  }
 }
 
 CommandResult PlacementState::On(const MonitorHistory& change, const Moment& /*now*/) {

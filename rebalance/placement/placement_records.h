@@ -65,6 +65,7 @@ struct NodeRecord {
   // Until then it is under maintenance: it gives up its leaderships and takes none, nor new copies,
   // and those it has are not replaced should it be away.
   WallMs maintained_until_ms = 0;
+  bool ephemeral = false;  // has a row of its own, from format level 8 on
   bool dead() const { return dead_since_ms != 0; }
   bool drains() const { return state == NodeState::kDraining || state == NodeState::kDrained; }
   bool maintained(WallMs now) const { return now < maintained_until_ms; }

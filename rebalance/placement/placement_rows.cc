@@ -11,6 +11,7 @@
 //   ph                    the setting disk_high_percent, once it was set; from level 5 on
 //   pe                    the setting follower_reads, likewise
 //   pq + node (4 bytes), disk index (4 bytes)   DiskUse, once it was set; from level 5 on
+//   pu + node (4 bytes)   true, while the node is ephemeral; from level 8 on
 //   po                    StoreRecord, once the store awaited a restore; from level 8 on
 //   pb                    BackupScheduleRecord, once it was set; from level 8 on
 //   pi + name             RememberAnswer
@@ -67,6 +68,10 @@ std::uint64_t FromBigEndian(std::string_view bytes) {
   return value;
 }
 
+NodeId NodeIn(std::string_view id) {
+  return NodeId{static_cast<std::uint32_t>(FromBigEndian(id.substr(0, 4)))};
+}
+
 template <class T>
 bool DecodeInto(T& record, const std::string& value) {
   Result<T> decoded = Decode<T>(value);
@@ -121,6 +126,9 @@ void PlacementState::TouchDiskHighMark() { changed_.insert(kDiskHighMarkRow); }
 void PlacementState::TouchDiskUse(NodeId node, std::uint32_t disk) {
   changed_.insert("pq" + BigEndian(node.value, 4) + BigEndian(disk, 4));
 }
+void PlacementState::TouchEphemeral(NodeId node) {
+  changed_.insert("pu" + BigEndian(node.value, 4));
+}
 void PlacementState::TouchRoots() { changed_.insert(kRootsRow); }
 void PlacementState::TouchSplitWaits() { changed_.insert(kSplitWaitsRow); }
 void PlacementState::TouchMonitorHistory() { changed_.insert(kMonitorHistoryRow); }
@@ -170,13 +178,18 @@ std::optional<std::string> PlacementState::EncodeRow(const std::string& key) con
       if (!settings_.disk_high_percent_is_set) return std::nullopt;
       return Encode(settings_.disk_high_percent);
     case 'q': {
-      const NodeId node{static_cast<std::uint32_t>(FromBigEndian(id.substr(0, 4)))};
-      return Encode(nodes_.at(node).disks.at(FromBigEndian(id.substr(4))).use);
+      const NodeRecord* node = Node(NodeIn(id));
+      if (node == nullptr) return std::nullopt;
+      return Encode(node->disks.at(FromBigEndian(id.substr(4))).use);
+    }
+    case 'u': {
+      const NodeRecord* node = Node(NodeIn(id));
+      return node != nullptr && node->ephemeral ? std::optional(Encode(true)) : std::nullopt;
     }
     case 'r':
       return Encode(ranges_.roots());
     case 'n':
-      return EncodeFound(nodes_, NodeId{static_cast<std::uint32_t>(FromBigEndian(id))});
+      return EncodeFound(nodes_, NodeIn(id));
     case 's': {
       const ShardRecord* shard = Shard(ShardId{static_cast<std::uint32_t>(FromBigEndian(id))});
       return shard ? std::optional(Encode(*shard)) : std::nullopt;
@@ -239,6 +252,9 @@ bool PlacementState::DecodeRow(const std::string& key, const std::string& value)
     std::vector<DiskRecord>& disks = nodes_[NodeId{small}].disks;
     const std::uint64_t disk = FromBigEndian(id.substr(4));
     return disk < disks.size() && DecodeInto(disks[disk].use, value);
+  }
+  if (key[1] == 'u' && id.size() == 4) {  // likewise
+    return nodes_.contains(NodeId{small}) && DecodeInto(nodes_[NodeId{small}].ephemeral, value);
   }
   if (key[1] == 'm' && id.size() == 8) {
     return DecodeInto(moves_[MoveId{FromBigEndian(id)}], value);

@@ -5,6 +5,7 @@
 #include "kv/base/check.h"
 #include "kv/base/mark.h"
 #include "rebalance/monitor/quorum.h"
+#include "rebalance/move/move_members.h"
 
 namespace decree::rebalance {
 namespace {
@@ -95,6 +96,15 @@ ZoneCollisions ShardModel::Collisions(const DiskModel* leaving, const DiskModel&
     collisions.live += replica.live() ? 1 : 0;
   }
   return collisions;
+}
+
+int ShardModel::MinorityRoom(const DiskModel* leaving) const {
+  int room = static_cast<int>(VotesOf(wanted) / 2);
+  if (minority->empty()) return room;
+  for (const ReplicaModel& replica : replicas) {
+    if (replica.disk != leaving && replica.voter() && InMinority(replica.node())) --room;
+  }
+  return room;
 }
 
 void ShardModel::Apply(const Step& step, std::size_t decision) {
@@ -215,6 +225,9 @@ void PlanModel::AddShard(ShardId id, const ShardRecord& record) {
   const ShardLoad load = ValueOf(view_.loads, id);
   ShardModel& shard = shards_.emplace_back(ShardModel{shards_.size(), id, record.entry.epoch});
   shard.wanted = view_.state->WantedCopies(id, view_.also_draining);
+  const auto [minority, is_new] = minorities_.try_emplace(shard.wanted);
+  if (is_new) minority->second = MinorityNodes(*view_.state, view_.all_shards, shard.wanted);
+  shard.minority = &minority->second;
   if (load.leader) shard.first_leader = shard.leader = &NodeFor(load.leader);
   shard.data_bytes = load.bytes;
   shard.space = load.space();

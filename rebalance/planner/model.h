@@ -145,7 +145,8 @@ struct ShardModel {
   Epoch epoch;
   std::vector<ReplicaModel> replicas;
   std::vector<ReplicaModel> dropped;
-  std::size_t wanted = 0;  // replicas
+  std::size_t wanted = 0;                      // replicas
+  const std::set<NodeId>* minority = nullptr;  // see MinorityNodes; never null
   const NodeModel* leader = nullptr;
   const NodeModel* first_leader = nullptr;  // before the plan's transfers
   std::size_t transfer_decision = 0;
@@ -173,6 +174,11 @@ struct ShardModel {
   bool FailedAt(const DiskModel& disk) const { return failed && failed->targets.contains(disk.id); }
   // Of a replica on `disk`, once that on `leaving` is gone. Unnamed zones never collide.
   ZoneCollisions Collisions(const DiskModel* leaving, const DiskModel& disk) const;
+
+  bool InMinority(const NodeModel& node) const { return minority->contains(node.id); }
+  // How many more voters the minority may get once the replica on `leaving` is gone. Negative: it
+  // has too many.
+  int MinorityRoom(const DiskModel* leaving = nullptr) const;
 
   void Apply(const Step& step, std::size_t decision);
 };
@@ -225,6 +231,7 @@ class PlanModel {
   std::deque<DiskModel> disks_;
   std::map<NodeId, std::size_t> node_indexes_;
   std::map<std::string, std::size_t> zone_ids_ = {{"", 0}};
+  std::map<std::size_t, std::set<NodeId>> minorities_;  // by the wanted number of replicas
   std::vector<ShardModel> shards_;
   std::vector<Decision> decisions_;
   std::size_t moves_ = 0;

@@ -11,20 +11,11 @@ namespace {
 
 // The most important first. A transfer costs almost nothing, and cannot worsen the zones or the
 // space. Transfers therefore come before the moves for those goals, which may take hours.
-constexpr std::array<GoalFactory, 13> kGoals = {
-    MakeRepairGoal,
-    MakeVoteGoal,
-    MakeDrainGoal,
-    MakeDepartureGoal,
-    MakePreferenceGoal,
-    MakeLeaderLoadGoal,
-    MakeZoneGoal,
-    MakeSpaceGoal,
-    MakeAllShardsGoal,
-    MakeLoadGoal,
-    MakeReplicaCountGoal,
-    MakeBytesGoal,
-    MakeLeaderCountGoal,
+constexpr std::array<GoalFactory, 14> kGoals = {
+    MakeRepairGoal,     MakeVoteGoal,        MakeDrainGoal,    MakeDepartureGoal,
+    MakePreferenceGoal, MakeLeaderLoadGoal,  MakeMinorityGoal, MakeZoneGoal,
+    MakeSpaceGoal,      MakeAllShardsGoal,   MakeLoadGoal,     MakeReplicaCountGoal,
+    MakeBytesGoal,      MakeLeaderCountGoal,
 };
 
 double SpreadOf(const PlanModel& model) {
@@ -46,8 +37,8 @@ double SpreadOf(const PlanModel& model) {
 }  // namespace
 
 std::string_view NameOf(Goal goal) {
-  constexpr std::array kNames = {"replicas", "zones", "space", "all_shards",
-                                 "leaders", "load", "balance"};
+  constexpr std::array kNames = {"replicas", "zones", "space",  "all_shards",
+                                 "leaders",  "load",  "balance"};
   return kNames.at(static_cast<std::size_t>(goal));
 }
 

@@ -3,7 +3,10 @@
 #include <algorithm>
 #include <cmath>
 #include <set>
+#include <utility>
 #include <vector>
+
+#include "rebalance/move/move_members.h"
 
 namespace decree::rebalance {
 namespace {
@@ -168,12 +171,27 @@ class LayoutChecker {
     if (relieves) return "a move would relieve a disk";
     if (!MayGoOptionally(shard, from, to) || !MayLeadAsWell(to, from)) return nullptr;
     if (WantsAllShards(to) != WantsAllShards(from))
-      return WantsAllShards(to) ? "a node with all_shards could have it" : nullptr;
+      return WantsAllShards(to) && ReadersMayVote(shard) ? "a node with all_shards could have it"
+                                                         : nullptr;
     return IsFarFromEven(shard, from, to) ? "a move would balance" : nullptr;
   }
 
   bool WantsAllShards(std::size_t disk) const {
     return truth_.nodes.at(disks_[disk].node->id).profile.all_shards;
+  }
+  // Whether one more node with all_shards may vote. They stay a minority if the others allow it.
+  bool ReadersMayVote(std::size_t shard) const {
+    const std::size_t minority = VotesOf(truth_.state.settings().replicas) / 2;
+    std::set<NodeId> others;
+    for (std::size_t disk = 0; disk < disks_.size(); ++disk) {
+      if (disks_[disk].stays && !WantsAllShards(disk)) others.insert(disks_[disk].node->id);
+    }
+    const auto votes = [&](const ReplicaPlace& place) {
+      return place.voter && truth_.nodes.at(place.node).profile.all_shards;
+    };
+    return minority == 0 || others.size() <= minority ||
+           std::cmp_less(std::ranges::count_if(truth_.state.shards()[shard].entry.replicas, votes),
+                         minority);
   }
   // A shard keeps its last voter that is fit to lead. With more replicas, that rarely decides.
   bool MayLeadAsWell(std::size_t to, std::size_t from) const {
@@ -255,7 +273,7 @@ class LayoutChecker {
       lacks = lacks || (wants && !place.voter);
       spare = spare || (!wants && place.voter);
     }
-    return lacks && spare ? "a node with all_shards could vote" : nullptr;
+    return lacks && spare && ReadersMayVote(shard) ? "a node with all_shards could vote" : nullptr;
   }
 
   std::vector<Places> Successors() const {

@@ -69,6 +69,7 @@ consensus::Config MembersAfter(const PlacementState& state, const MoveRecord& mo
   facts.wanted = state.WantedCopies(move.shard);
   facts.zones = ZonesOf(state);
   if (move.shard != kPlacementShard) facts.all_shards = all_shards;
+  facts.minority = MinorityNodes(state, all_shards, facts.wanted);
   facts.caught_up.insert(move.target.replica);
   for (const ReplicaPlace& place : entry.replicas) {
     (place.voter ? config.voters : config.learners).push_back({place.replica, place.node});

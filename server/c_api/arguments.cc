@@ -99,13 +99,13 @@ Result<ReadOptions> ToOptions(const decree_read_options_t* given) {
 Result<WriteOptions> ToOptions(const decree_write_options_t* given) {
   const auto from =
       CopyOptions(given, offsetof(decree_write_options_t, idempotency_key) + sizeof(char*),
-                  DECREE_IF_ABSENT | DECREE_IF_PRESENT | DECREE_IF_VERSION);
+                  DECREE_IF_ABSENT | DECREE_IF_PRESENT | DECREE_IF_VERSION | DECREE_TTL_IF_NEW);
   if (!from) return from.error();
   const auto ttl = ToTtl(from->ttl_ms);
   if (!ttl) return ttl.error();
   WriteOptions options;
   options.timeout = std::chrono::milliseconds(from->timeout_ms);
-  options.ttl = *ttl;
+  ((from->flags & DECREE_TTL_IF_NEW) != 0 ? options.ttl_if_new : options.ttl) = *ttl;
   if (from->if_version != 0 || (from->flags & DECREE_IF_VERSION) != 0) {
     options.if_version = Version{from->if_version};
   }

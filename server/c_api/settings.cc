@@ -3,6 +3,7 @@
 #include <string>
 #include <string_view>
 
+#include "kv/base/byte_size.h"
 #include "server/c_api/errors.h"
 #include "server/net/node_settings.h"
 
@@ -24,13 +25,18 @@ Status ParseSetting(std::string_view text, NodeOptions& options) {
   const std::size_t equals = text.find('=');
   if (equals == std::string_view::npos) return invalid("expected name=value");
   const std::string name(FlagName(text.substr(0, equals)));
+  // It concerns the program's own gets, so decreed has no such flag.
+  if (name == "client_cache_bytes" || name == "cache") {
+    const std::optional<std::uint64_t> bytes = ParseByteSize(text.substr(equals + 1));
+    if (!bytes) return invalid("expected a size such as 64MiB");
+    options.client_cache_bytes = *bytes;
+    return {};
+  }
   const Setting* const setting = FindSetting(NodeSettings(), name);
   if (setting == nullptr) {
     std::string names;
-    for (const Setting& each : NodeSettings()) {
-      names.append(names.empty() ? "" : ", ").append(each.name);
-    }
-    return invalid("unknown name; use one of " + names);
+    for (const Setting& each : NodeSettings()) names.append(each.name).append(", ");
+    return invalid("unknown name; use one of " + names + "cache");
   }
   if (equals + 1 == text.size()) return invalid("the value is empty; omit the setting instead");
   const ExpectedValue expected = setting->field.parse(text.substr(equals + 1), options);

@@ -1,5 +1,6 @@
 // Opening, connecting, and the operations on one key.
 #include <chrono>
+#include <cstring>
 #include <memory>
 #include <utility>
 
@@ -79,6 +80,27 @@ uint16_t decree_listen_port(const decree_t* db) {
 int decree_wait_ready(decree_t* db, uint32_t timeout_ms, decree_error_t** error) {
   return WithNode(db, Effect::kNone, error, [&](Node& node) {
     return node.WaitReady(std::chrono::milliseconds(timeout_ms));
+  });
+}
+
+int decree_leave(decree_t* db, uint32_t timeout_ms, decree_error_t** error) {
+  return WithNode(db, Effect::kWrite, error,
+                  [&](Node& node) { return node.Leave(std::chrono::milliseconds(timeout_ms)); });
+}
+
+int decree_cache_stats(const decree_t* db, decree_cache_stats_t* stats, decree_error_t** error) {
+  return Guard(Effect::kNone, error, [&]() -> Status {
+    if (stats == nullptr) return NullArgument("stats");
+    const std::size_t size = stats->struct_size;
+    if (Status sized = CheckStructSize(size, sizeof *stats, sizeof *stats, "stats"); !sized) {
+      return sized;
+    }
+    std::memset(stats, 0, size);
+    stats->struct_size = size;
+    if (db == nullptr) return NullArgument("db");
+    const CacheStatistics counted = db->client.CacheStats();
+    *stats = {size, counted.hits, counted.misses, counted.revocations, counted.bytes};
+    return {};
   });
 }
 

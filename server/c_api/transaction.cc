@@ -93,6 +93,28 @@ int decree_transaction_delete(decree_transaction_t* txn, const char* key, size_t
   });
 }
 
+int decree_transaction_increment(decree_transaction_t* txn, const char* key, size_t key_size,
+                                 int64_t delta) {
+  return InTransaction(txn, [&](Transaction& run) -> Status {
+    const auto name = ToKey(key, key_size);
+    if (!name) return name.error();
+    run.Increment(*name, delta);
+    return {};
+  });
+}
+
+int decree_transaction_touch(decree_transaction_t* txn, const char* key, size_t key_size,
+                             uint64_t ttl_ms) {
+  return InTransaction(txn, [&](Transaction& run) -> Status {
+    const auto name = ToKey(key, key_size);
+    if (!name) return name.error();
+    const auto ttl = ToTtl(ttl_ms);
+    if (!ttl) return ttl.error();
+    run.Touch(*name, *ttl);
+    return {};
+  });
+}
+
 // A page also ends at its size in bytes, so the rows may take several.
 int decree_transaction_scan(decree_transaction_t* txn, const decree_scan_options_t* options,
                             decree_results_t** rows) {

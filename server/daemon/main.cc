@@ -21,6 +21,7 @@
 #include "server/daemon/recover.h"
 #include "server/daemon/service_notify.h"
 #include "server/embedded/backup_host.h"
+#include "server/embedded/membership.h"
 #include "server/net/address.h"
 #include "server/net/memory_limit.h"
 #include "server/net/server.h"
@@ -188,12 +189,16 @@ int Daemon::Serve() {
   for (const int signal : {SIGTERM, SIGINT}) ::signal(signal, [](int) { ::_exit(1); });
   const sigset_t set = OurSignals();
   ::pthread_sigmask(SIG_UNBLOCK, &set, nullptr);
-  const bool saved = code != 0 || !backups_ || backups_->Finish();
+  // One that was taken for crashed has failed, so that its supervisor replaces it.
+  const bool left =
+      code != 0 || !config_.server.ephemeral ||
+      (!server_->core().removed() && LeaveAtStop(*server_, config_.server.leave_timeout));
+  const bool saved = code != 0 || !backups_ || server_->core().removed() || backups_->Finish();
   backups_.reset();
   server_->Stop(code == 0 ? kGrace : Duration{0});
   server_.reset();
   Log(LogLevel::kInfo, "stopped");
-  return saved ? code : 1;
+  return left && saved ? code : 1;
 }
 
 // Meanwhile a service manager that watches this process hears of it, as long as all workers get to

@@ -58,6 +58,10 @@ class LocalBackend : public ClientBackend, public std::enable_shared_from_this<L
   bool Inherited() const override { return gate_->inherited(); }
   void Close() override;
   std::shared_ptr<const ShardRanges> KnownRanges() const override { return gate_->ranges.Get(); }
+  CacheTable* Cache() const override {
+    const bool open = !snapshot_ && !closed_ && !gate_->refusing() && !gate_->failed();
+    return open ? gate_->cache.get() : nullptr;
+  }
 
  private:
   // Lets go of it on a worker, where it answers that the node is stopping.
@@ -103,6 +107,7 @@ std::size_t LocalBackend::WorkerOf(const Operation& operation) const {
   const bool named =
       operation.kind == OperationKind::kScan || operation.kind == OperationKind::kShardCall;
   if (operation.kind == OperationKind::kWatch) return calls_.size() - 1;  // all share one hub
+  if (operation.cache) return calls_.size() - 1;                          // and one cache
   if (named) return operation.shard.value % calls_.size();
   if (shards == 0 || calls_.size() == 1) return 0;
   const bool batch = operation.kind == OperationKind::kBatch && !operation.ops.empty();
@@ -242,6 +247,15 @@ bool NodeGate::Enter(const std::function<void(const Access&)>& use) {
   const bool entered = open_;
   if (entered) use(access_);
   return entered;
+}
+
+void NodeGate::ReleaseCache() {
+  if (!cache) return;
+  Enter([](const Access& access) {
+    const std::size_t worker = access.workers.size() - 1;
+    access.workers[worker]->Post(
+        [router = access.router, worker] { router(worker).ReleaseCache(); });
+  });
 }
 
 void NodeGate::Fail() {

@@ -44,6 +44,7 @@ class NodeGate {
   // The node is stopping: new calls are refused, those under way go on.
   void RefuseCalls() { refusing_ = true; }
   bool refusing() const { return refusing_; }
+  void ReleaseCache();  // before the node stops
   // Runs `use` with the node certainly there; false: the node has gone.
   bool Enter(const std::function<void(const Access&)>& use);
   // Returns when nobody is inside and nobody can come in any more.
@@ -53,6 +54,7 @@ class NodeGate {
   bool failed() const { return failed_; }
   bool inherited() const { return fork_.forked(); }
 
+  std::shared_ptr<CacheTable> cache;  // of all its clients; may be null, and is set before Open
   // How many shards the cluster has, once somebody has seen the map; picks the worker.
   std::atomic<std::uint32_t> shards{0};
   NewestValue<ShardRanges> ranges{&ShardRanges::boundaries};

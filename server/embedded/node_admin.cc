@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
-#include <thread>
 
 #include "client/bulk/admin_json.h"
+#include "server/embedded/poll_until.h"
 
 namespace decree {
 namespace {
@@ -39,28 +39,6 @@ std::optional<ScheduledBackupInfo> ToScheduledBackupInfo(const json::value* back
   if (const auto time_ms = NumberField<std::int64_t>(*backup, "time"))
     info.time.emplace(std::chrono::milliseconds(time_ms));
   return info;
-}
-
-bool MayPass(const Error& error) {
-  return error == Errc::kUnavailable || error == Errc::kBusy || error == Errc::kDeadlineExceeded;
-}
-
-// Repeats `attempt`, which gets the time that it may take, while its error may pass.
-template <class Attempt>
-Status PollUntil(std::chrono::milliseconds timeout, const Attempt& attempt) {
-  using std::chrono::milliseconds;
-  constexpr milliseconds kPollPause{20};
-  constexpr milliseconds kShortestAttempt{100};
-  const auto began = std::chrono::steady_clock::now();
-  const auto left = [&] {
-    return std::max(timeout, milliseconds()) -
-           std::chrono::floor<milliseconds>(std::chrono::steady_clock::now() - began);
-  };
-  while (true) {
-    Status status = attempt(std::clamp(left(), kShortestAttempt, kNodeAdminTimeout));
-    if (status || !MayPass(status.error()) || left() <= milliseconds()) return status;
-    std::this_thread::sleep_for(kPollPause);
-  }
 }
 
 }  // namespace

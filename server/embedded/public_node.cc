@@ -4,8 +4,10 @@
 
 #include "decree/node.h"
 #include "kv/base/process_exit.h"
+#include "kv/routing/cache/cache_table.h"
 #include "server/embedded/backup_host.h"
 #include "server/embedded/local_backend.h"
+#include "server/embedded/membership.h"
 #include "server/embedded/node_access.h"
 #include "server/embedded/node_admin.h"
 #include "server/embedded/node_backup.h"
@@ -57,7 +59,8 @@ struct Node::Impl {
   std::shared_ptr<NodeGate> gate;
   const std::uint32_t id;
   std::vector<std::string> dirs;
-  std::unique_ptr<bulk::BackupScheduler> backups;  // may be null
+  std::unique_ptr<bulk::BackupScheduler> backups;          // may be null
+  std::optional<std::chrono::milliseconds> leave_at_stop;  // the timeout of an ephemeral node
   bool stopped = false;
 
   Impl(std::unique_ptr<OpenStore> counted, std::unique_ptr<net::Server> opened,
@@ -95,6 +98,9 @@ Result<std::unique_ptr<Node>> Node::Open(NodeOptions options) {
   ResumeForExitHandler();
   auto store = std::make_unique<OpenStore>();
   auto gate = std::make_shared<NodeGate>();
+  if (options.client_cache_bytes != 0) {
+    gate->cache = std::make_shared<CacheTable>(options.client_cache_bytes);
+  }
   options.on_fatal = [gate, counted = store.get(),
                       tell = std::move(options.on_fatal)](const std::string& reason) {
     gate->Fail();
@@ -111,6 +117,7 @@ Result<std::unique_ptr<Node>> Node::Open(NodeOptions options) {
   OpenStore::OnDatabasesOpened();
   std::unique_ptr<Node> node(
       new Node(std::make_unique<Impl>(std::move(store), std::move(*server), std::move(gate))));
+  if (options.ephemeral) node->impl_->leave_at_stop = options.leave_timeout;
   if (const Status started = node->impl_->StartBackups(options); !started) return started.error();
   return node;
 }
@@ -154,7 +161,23 @@ Status Node::WaitReady(std::chrono::milliseconds timeout) {
     return Error(Errc::kInvalidArgument,
                  "this node belongs to a cluster, so it needs the option listen");
   }
-  return WaitForLeaders(client(), timeout);
+  const auto began = std::chrono::steady_clock::now();
+  if (Status led = WaitForLeaders(client(), timeout); !led) return led;
+  const auto spent = std::chrono::steady_clock::now() - began;
+  return WaitUntilNewNodeIsReady(*impl_->server,
+                                 timeout - std::chrono::floor<std::chrono::milliseconds>(spent));
+}
+
+Status Node::Leave(std::chrono::milliseconds timeout) {
+  if (impl_->store->inherited()) return InheritedHandleError();
+  if (impl_->stopped || impl_->gate->failed()) {
+    return Error(Errc::kShuttingDown, "the node has stopped");
+  }
+  Status left = LeaveCluster(*impl_->server, timeout);
+  if (!left) return left;
+  impl_->gate->RefuseCalls();
+  impl_->gate->ReleaseCache();
+  return {};
 }
 
 Status Node::Backup(const std::string& directory) { return BackupWithOptions(directory, {}); }
@@ -239,13 +262,18 @@ Status Node::StopAndReport(std::chrono::milliseconds grace) {
     return {};
   }
   ResumeForExitHandler();
-  Status saved = impl_->backups && !impl_->gate->failed() ? impl_->backups->Finish() : Status();
+  impl_->gate->ReleaseCache();
+  const bool works = !impl_->gate->failed();
+  const Status left =
+      works && impl_->leave_at_stop ? LeaveAtStop(*impl_->server, *impl_->leave_at_stop) : Status();
+  const bool saves = works && impl_->backups && !impl_->server->core().removed();
+  Status saved = saves ? impl_->backups->Finish() : Status();
   impl_->backups.reset();
   impl_->server->Stop(grace);
   impl_->gate->Shut();
   impl_->server->Close();
   impl_->store->OnClosed();
-  return saved;
+  return saved ? left : saved;
 }
 
 }  // namespace decree

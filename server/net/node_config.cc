@@ -44,6 +44,7 @@ Result<node::NodeConfig> ToNodeConfig(const NodeOptions& options) {
   config.name = options.name;
   config.zone = options.zone;
   config.all_shards = options.all_shards;
+  config.ephemeral = options.ephemeral;
   config.join = options.join;
   config.join_timeout = options.join_timeout;
   config.bootstrap_expect = options.bootstrap_expect;

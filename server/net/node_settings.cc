@@ -215,6 +215,11 @@ constexpr Setting kNodeSettings[] = {
      "Failure zone of this node. The replicas of a shard are spread across zones."},
     {"all-shards", kField<&NodeOptions::all_shards, Switch>, "", "Node",
      "Keep a voter of every shard on this node, so that it can answer all reads itself."},
+    {"ephemeral", kField<&NodeOptions::ephemeral, Switch>, "", "Node",
+     "The data directories do not outlive this process. The node leaves the cluster when it stops, "
+     "and is replaced at once after a crash."},
+    {"leave-timeout", kField<&NodeOptions::leave_timeout, Duration>, "DURATION", "Node",
+     "Time limit for moving the replicas off an ephemeral node that stops."},
     {"tls-cert", kField<&NodeOptions::tls_cert, Text>, "FILE", "Security",
      "Certificate of this node. All ports then require TLS."},
     {"tls-key", kField<&NodeOptions::tls_key, Text>, "FILE", "Security",

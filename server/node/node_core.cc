@@ -87,6 +87,14 @@ void NodeCore::Call(NodeId to, RpcRequest request, RpcReply reply) {
   });
 }
 
+void NodeCore::ExpectRemoval() { impl_->departing = true; }
+bool NodeCore::removed() const { return impl_->removed; }
+
+void NodeCore::RecordRemoval(std::function<void()> done) {
+  impl_->control_executor().Post(
+      [impl = impl_.get(), done = std::move(done)] { impl->control->RecordRemoval(done); });
+}
+
 bool NodeCore::HasPeers() const { return impl_->has_peers; }
 
 void NodeCore::Figures(std::function<void(const NodeFigures&)> done) {

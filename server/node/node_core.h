@@ -65,6 +65,12 @@ class NodeCore final : public NodeDoor {
   DirectReader reader() const;  // any thread
   // Calls a node, or this one for 0, as a Courier does. Any thread; the answer runs on worker 0.
   void Call(NodeId to, RpcRequest request, RpcReply reply);
+  // ---- leaving the cluster; any thread ----
+  void ExpectRemoval();  // NodeConfig::on_removed is not called any more
+  bool removed() const;
+  // After the removal: the directories will refuse to start. `done` runs on worker 0.
+  void RecordRemoval(std::function<void()> done);
+
   bool HasPeers() const;  // whether it knows of other nodes in its cluster. Any thread.
   // GET/POST/PATCH/DELETE under /v1/admin, any thread; the answer runs on worker 0.
   void Admin(AdminRequest request, Duration timeout,

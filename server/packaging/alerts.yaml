@@ -67,7 +67,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $value }} shards would stop without the nodes that have all_shards'
-          action: 'Raise replicas to more than twice the number of those nodes, or set all_shards on fewer nodes.'
+          action: 'See decree plan --explain. With fewer than three replicas, raise replicas.'
       - alert: DecreeAlarm
         expr: max by (job) (decree_alarms) > 0
         labels: {severity: critical}

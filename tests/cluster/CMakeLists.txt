@@ -13,13 +13,14 @@ endfunction()
 if(TARGET decreed AND TARGET decree)
   decree_program(decree-drop-rows COLD drop_rows.cc DEPS decree_rocks)
   decree_program(decree-dump-rows COLD dump_rows.cc DEPS decree_rocks)
+  decree_program(decree-cached-reader COLD cached_reader.cc DEPS decree_client)
   if(DECREE_SANITIZE)
     decree_cluster_test(cluster_test run.py --group plain -j 2)
   else()
     decree_cluster_test(cluster_test run.py --group plain --speed quick -j 4)
     decree_cluster_test(cluster_test_slow run.py --group plain --speed slow -j 4)
   endif()
-  add_dependencies(with_threads decreed decree-plan-sim decree)
+  add_dependencies(with_threads decreed decree-plan-sim decree decree-cached-reader)
   # Five nodes and a load that wants half of the machine: not where each is several times slower.
   if(NOT DECREE_SANITIZE STREQUAL "thread")
     decree_cluster_test(cluster_alone_test run.py --group alone)
@@ -29,7 +30,7 @@ if(TARGET decreed AND TARGET decree)
   # The modules in which most threads meet: moves, watches, backups, compactions, transactions.
   if(DECREE_SANITIZE STREQUAL "thread")
     set(modules 1_single 2_grow 3_kill 5_disk 10_moves 12_scan 16_backup 23_watch 26_upkeep
-      36_large_data 37_memory_and_compaction 47_blobs 48_transactions)
+      36_large_data 37_memory_and_compaction 47_blobs 48_transactions 98_cache)
     decree_cluster_test(cluster_share_test run.py --group plain -j 2 --modules ${modules})
   endif()
   if(NOT DECREE_SANITIZE)  # a preloaded library and a sanitizer want the same functions
@@ -48,9 +49,10 @@ if(TARGET decreed AND TARGET decree)
     decree_cluster_test(chaos_test chaos.py --minutes 0.3)
     decree_cluster_test(chaos_zone_test chaos.py --minutes 0.05 --only lose_a_zone)
     decree_cluster_test(embedded_chaos_test embedded_chaos.py --minutes 0.3)
-    set_tests_properties(chaos_test chaos_zone_test embedded_chaos_test
+    decree_cluster_test(cache_chaos_test embedded_chaos.py --minutes 0.3 --cache)
+    set_tests_properties(chaos_test chaos_zone_test embedded_chaos_test cache_chaos_test
       PROPERTIES SKIP_RETURN_CODE 77)
-    decree_label(slow chaos_test chaos_zone_test embedded_chaos_test)
+    decree_label(slow chaos_test chaos_zone_test embedded_chaos_test cache_chaos_test)
     # These mostly wait, so unit tests run beside them.
     set_tests_properties(cluster_test cluster_test_slow cluster_hurt_test cluster_hurt_test_slow
       stress_test PROPERTIES RUN_SERIAL FALSE RESOURCE_LOCK cluster COST 2000)

@@ -94,7 +94,55 @@ TEST_F(ReadLeaseSleepTest, AShardSleepsOnlyWhileNoLeaseIsWanted) {
   cluster_.Advance(11s);
   EXPECT_EQ(cluster_[1].wake_at, kNever);
   Want(3, true);
+  cluster_.Advance(2 * Options{}.heartbeat);
   EXPECT_TRUE(Holds(3));
+}
+
+// Leader leases are off, as they are by default.
+class ClientLeaseTest : public ::testing::Test {
+ protected:
+  ClientLeaseTest() { cluster_.Elect(1); }
+  Replica& leader() { return cluster_[1].replica(); }
+  LeaseRequest Request() {
+    const LeaseRequest request = leader().RequestLease(cluster_.now());
+    cluster_[1].TakeOutput(cluster_.now());
+    cluster_.Settle();
+    return request;
+  }
+  LeaseVerdict DecideAfter(Duration time, const LeaseRequest& request) {
+    cluster_.Advance(time);
+    return leader().DecideLease(cluster_.now(), request);
+  }
+
+  ManualCluster cluster_{GenesisOf({1, 2, 3}), {.leases = false, .grants_read_leases = true}};
+};
+
+TEST_F(ClientLeaseTest, EachGrantWaitsForAHeartbeatAfterItsRequest) {
+  for (int i = 0; i < 3; ++i) {
+    const LeaseRequest request = Request();
+    EXPECT_EQ(leader().DecideLease(cluster_.now(), request), LeaseVerdict::kPending);
+    EXPECT_EQ(DecideAfter(Options{}.heartbeat, request), LeaseVerdict::kGranted);
+  }
+  EXPECT_FALSE(leader().LeaseUntil());
+}
+
+TEST_F(ClientLeaseTest, ALeaderWithoutAQuorumGrantsNone) {
+  cluster_.Crash(2);
+  cluster_.Crash(3);
+  const LeaseRequest request = Request();
+  EXPECT_EQ(DecideAfter(2 * Options{}.heartbeat, request), LeaseVerdict::kPending);
+  EXPECT_EQ(DecideAfter(Options{}.lease, request), LeaseVerdict::kRefused);
+}
+
+TEST_F(ClientLeaseTest, ATransferStopsGrantsAndWaitsForTheirEnd) {
+  ASSERT_EQ(DecideAfter(Options{}.heartbeat, Request()), LeaseVerdict::kGranted);
+  cluster_[1].Transfer(cluster_.now(), ReplicaId{2});
+  EXPECT_EQ(DecideAfter(Options{}.heartbeat, Request()), LeaseVerdict::kRefused);
+  EXPECT_FALSE(cluster_[2].replica().ReadyLeader());
+  leader().OnClientLeasesEnded(cluster_.now());
+  cluster_[1].TakeOutput(cluster_.now());
+  cluster_.Settle();
+  EXPECT_TRUE(cluster_[2].replica().ReadyLeader());
 }
 
 }  // namespace

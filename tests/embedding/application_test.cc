@@ -57,6 +57,63 @@ TEST_F(ApplicationTest, AScanConflictsOnlyWithThePartThatItCovered) {
   }
 }
 
+TEST_F(ApplicationTest, OnlyANewCounterGetsItsTtl) {
+  using std::chrono::hours;
+  EXPECT_EQ(db_.Add("rate", 1, {.timeout = kTimeout, .ttl_if_new = hours(1)}).value(), 1);
+  const Value first = Get("rate");
+  ASSERT_TRUE(first.expires_at);
+  EXPECT_EQ(db_.Add("rate", 1, {.timeout = kTimeout, .ttl_if_new = hours(9)}).value(), 2);
+  EXPECT_EQ(Get("rate").expires_at, first.expires_at);
+  Put("lasting");
+  EXPECT_EQ(db_.Add("lasting", 1, {.timeout = kTimeout, .ttl_if_new = hours(1)}).value(), 2);
+  EXPECT_FALSE(Get("lasting").expires_at);
+  EXPECT_EQ(db_.Add("rate", 1, {.ttl = hours(1), .ttl_if_new = hours(1)}).error(),
+            Errc::kInvalidArgument);
+  EXPECT_EQ(db_.Put("rate", "1", {.ttl_if_new = hours(1)}).error(), Errc::kInvalidArgument);
+}
+
+TEST_F(ApplicationTest, IncrementsAndTouchesConflictOnlyIfTheRunReadsTheirKeys) {
+  for (const bool reads : {false, true}) {
+    Put("counter");
+    Put("session");
+    int runs = 0;
+    const auto function = [&](Transaction& txn) -> Status {
+      txn.Increment("counter", 2);
+      txn.Increment("counter", 3);
+      txn.Increment("new", 1, std::chrono::hours(1));
+      txn.Touch("session", std::chrono::hours(1));
+      if (reads) {
+        EXPECT_EQ(txn.Get("counter").value().value, runs == 0 ? "6" : "16");
+      }
+      if (++runs == 1) db_.Add("counter", 10, {kTimeout}).value();
+      return {};
+    };
+    db_.Transact(function, {kTimeout}).value();
+    EXPECT_EQ(runs, reads ? 2 : 1);
+    EXPECT_EQ(Get("counter").value, "16");
+    EXPECT_TRUE(Get("session").expires_at && Get("new").expires_at);
+  }
+}
+
+TEST_F(ApplicationTest, AFailedIncrementOrTouchEndsTheTransactionAndWritesNothing) {
+  db_.Put("text", "words", {kTimeout}).value();
+  for (const bool reads : {false, true}) {
+    const auto error_of = [&](const std::function<void(Transaction&)>& update) {
+      const auto function = [&](Transaction& txn) -> Status {
+        txn.Put("other", "v");
+        update(txn);
+        if (reads) std::ignore = txn.MultiGet({"text", "absent"});
+        return {};
+      };
+      return db_.Transact(function, {kTimeout}).error().code();
+    };
+    EXPECT_EQ(error_of([](Transaction& txn) { txn.Increment("text", 1); }), Errc::kImpossible);
+    EXPECT_EQ(error_of([](Transaction& txn) { txn.Touch("absent", std::chrono::hours(1)); }),
+              Errc::kPreconditionFailed);
+    EXPECT_EQ(db_.Get("other", {kTimeout}).error(), Errc::kNotFound);
+  }
+}
+
 TEST_F(ApplicationTest, PagesAndCountsSeeTheTransactionsOwnWrites) {
   std::minstd_rand random(1);
   std::map<std::string, std::string> model;

@@ -13,6 +13,7 @@
 #include <random>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "decree/client.h"
@@ -25,6 +26,7 @@ struct SharedVersions {
   std::atomic<std::uint64_t> violations;
   std::atomic<std::uint64_t> reads;  // that succeeded, counted as in decree_local_reads_total
   std::atomic<std::uint64_t> writes;
+  std::atomic<std::uint64_t> hits;                       // of caches
   std::array<std::atomic<std::uint64_t>, kPairs> known;  // of each pair's first key
 };
 
@@ -35,6 +37,8 @@ class CheckedClients {
       threads_.emplace_back([this, writes](const std::stop_token& stop) { Run(stop, writes); });
     }
   }
+
+  const Client& client() const { return db_; }
 
  private:
   static std::string PrefixOf(std::size_t pair) { return "{" + std::to_string(pair) + "}"; }
@@ -48,6 +52,10 @@ class CheckedClients {
       for (int i = 0; i < (writes ? 1 : 50) && !stop.stop_requested(); ++i) {
         const std::size_t pair = random() % SharedVersions::kPairs;
         writes ? Write(pair, random()) : Read(pair, random() % 4);
+      }
+      if (writes) {
+        const std::uint64_t hits = db_.CacheStats().hits;
+        shared_.hits += hits - std::exchange(counted_hits_, hits);
       }
       stopped.wait_for(lock, stop, std::chrono::milliseconds(writes ? 20 : 10),
                        [] { return false; });
@@ -107,6 +115,7 @@ class CheckedClients {
 
   const Client db_;
   SharedVersions& shared_;
+  std::uint64_t counted_hits_ = 0;
   std::vector<std::jthread> threads_;
 };
 

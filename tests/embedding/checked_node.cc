@@ -1,5 +1,6 @@
 // A program that embeds a node until SIGTERM. It takes the flags that tests/cluster gives decreed.
-// With --versions it also runs CheckedClients on the node; see tests/cluster/embedded_chaos.py.
+// With --versions it also runs CheckedClients on the node, and with --cache on a remote client too;
+// see tests/cluster/embedded_chaos.py.
 #include <fcntl.h>
 #include <signal.h>
 #include <sys/mman.h>
@@ -7,8 +8,8 @@
 
 #include <filesystem>
 #include <fstream>
+#include <list>
 #include <map>
-#include <optional>
 #include <sstream>
 
 #include "decree/node.h"
@@ -47,6 +48,7 @@ decree::NodeOptions OptionsOf(const Flags& flags) {
   options.name = value("--name", "");
   options.memory_bytes = std::uint64_t{number("--memory", "0MiB")} << 20;
   options.leases = value("--leases", "off") == "on";
+  options.client_cache_bytes = std::uint64_t{number("--cache", "0MiB")} << 20;
   options.log = Log;
   options.on_fatal = Fail;
   return options;
@@ -65,6 +67,14 @@ decree::SharedVersions& MapVersions(const std::string& path) {
   return *static_cast<decree::SharedVersions*>(shared);
 }
 
+decree::Client ConnectTo(const decree::Node& node, const Flags& flags) {
+  const std::string& listen = flags.at("--listen").back();
+  return decree::Client::Connect("decree://" + listen.substr(0, listen.rfind(':') + 1) +
+                                 std::to_string(node.rpc_port()) +
+                                 "/?insecure=true&cache=" + flags.at("--cache").back())
+      .value();
+}
+
 }  // namespace
 
 // NOLINTNEXTLINE(bugprone-exception-escape): the test reports the abort
@@ -81,11 +91,14 @@ int main(int argc, char** argv) {
   decree::Node& node = **opened;
   WritePorts(node, flags.at("--ports-file").back());
 
-  std::optional<decree::CheckedClients> clients;
-  if (flags.contains("--versions"))
-    clients.emplace(node.client(), MapVersions(flags.at("--versions").back()));
+  std::list<decree::CheckedClients> clients;
+  if (flags.contains("--versions")) {
+    decree::SharedVersions& versions = MapVersions(flags.at("--versions").back());
+    clients.emplace_back(node.client(), versions);
+    if (flags.contains("--cache")) clients.emplace_back(ConnectTo(node, flags), versions);
+  }
   int received = 0;
   sigwait(&stop, &received);
-  clients.reset();
+  clients.clear();
   node.Stop(std::chrono::seconds(10));
 }

@@ -31,6 +31,10 @@ TEST(GoldenRestoreTest, CommandsRowsAndSavedSettingsStayTheSame) {
   for (const auto& [key, value] : state.TakeChangedRows()) {
     if (key == "po" || key == "pb") expect("Row-" + key, *value);
   }
+  apply("SetEphemeral", SetEphemeral{NodeId{1}});
+  for (const auto& [key, value] : state.TakeChangedRows()) {
+    if (key.starts_with("pu")) expect("Row-pu", *value);
+  }
 }
 
 }  // namespace

@@ -302,8 +302,8 @@ void Step::TakeOnce() {
   }
   for (const Outgoing& message : out.send) {
     const auto* grant = std::get_if<ReadLeaseGrant>(&message.message);
-    if (grant != nullptr && now_ + Duration{grant->lease_ns} > local.replica.LeaseUntil())
-      Violate("INV-23 lends more than is left of its lease");
+    if (grant != nullptr && Duration{grant->lease_ns} > world_.options.lease)
+      Violate("INV-23 grants a longer lease than the voters have promised");
   }
   for (Outgoing& message : out.send) Leave(std::move(message));
   for (const ChosenDecree& chosen : out.chosen) HandOut(chosen);

@@ -43,6 +43,8 @@ void NormaliseLease(Leading& lead, Instant now, Instant looked, Duration lease) 
   if (lead.lease_until <= looked) lead.lease_until = kLongAgo;
   std::erase_if(lead.lease_rounds,
                 [&](const LeaseRound& round) { return round.sent_at + lease <= now; });
+  std::erase_if(lead.lease_requests,
+                [&](const FollowerLeaseRequest& asking) { return asking.request.until <= looked; });
 }
 
 std::string Written(const HeldMessage& held) {

@@ -6,8 +6,8 @@ namespace decree::consensus::model {
 namespace {
 
 std::vector<PlantedCase> WithReadLeases(std::vector<PlantedCase> cases) {
-  const auto add = [&](const char* bug, const char* scope) {
-    cases.push_back({.bug = bug, .scope = scope, .bound = 60'000, .violation = "a stale holder:"});
+  const auto add = [&](const char* bug, const char* scope, std::uint64_t bound = 60'000) {
+    cases.push_back({.bug = bug, .scope = scope, .bound = bound, .violation = "a stale holder:"});
   };
   cases.push_back({.bug = "LEASE_RESUMED_AFTER_TRANSFER",
                    .scope = "transfer",
@@ -16,17 +16,14 @@ std::vector<PlantedCase> WithReadLeases(std::vector<PlantedCase> cases) {
   add("COMMIT_IGNORES_HOLDERS", "holder");
   add("READ_LEASE_IGNORES_FENCE", "holder-release");
   add("READ_LEASE_FROM_GRANT", "holder");
-  add("READ_LEASE_IGNORES_DRIFT", "holder-clocks");
+  add("READ_LEASE_IGNORES_DRIFT", "holder-clocks", 400'000);
   add("READ_LEASE_KEPT_AT_SEAL", "holder-seal");
   add("READ_REQUEST_SURVIVES_RELEASE", "holder-release");
-  add("READ_REQUEST_SURVIVES_RESTART", "holder-release");
-  add("OLD_RELEASE_ENDS_READ_LEASE", "holder-release");
+  add("READ_REQUEST_SURVIVES_RESTART", "holder-restart");
+  add("OLD_RELEASE_ENDS_READ_LEASE", "holder-release", 100'000);
   add("TRANSFER_IGNORES_HOLDERS", "holder-transfer");
   add("STEP_DOWN_FORGETS_HOLDERS", "holder");
-  add("RESTART_FORGETS_HOLDERS", "holder-crash");
-  // With three voters the leader and the holder are a quorum, so no stale read follows.
-  add("READ_LEASE_OUTLASTS_LEADERS", "holder-late");
-  cases.back().violation = "INV-23";
+  add("RESTART_FORGETS_HOLDERS", "holder-crash", 100'000);
   return cases;
 }
 

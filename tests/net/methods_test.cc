@@ -28,7 +28,7 @@ class MethodsTest : public testing::Test {
     numbers.insert(more.begin(), more.end());
     return numbers;
   }
-  static Numbers Readers() { return {0, 2, 3, 5, 6, 7, 8, 9, 10, 11, 28, 29, 30}; }
+  static Numbers Readers() { return {0, 2, 3, 5, 6, 7, 8, 9, 10, 11, 28, 29, 30, 32, 33, 34}; }
   static Numbers Admins() { return Plus(Readers(), {1, 4}); }
 
   template <class Send>
@@ -92,7 +92,7 @@ TEST_F(MethodsTest, TokensGiveTheSameRightsBeforeAndAfterTheNodeHasJoined) {
     EXPECT_EQ(with(""), Numbers());
     EXPECT_EQ(with("reader"), Readers());
     EXPECT_EQ(with("writer"), Plus(Readers(), {1}));
-    EXPECT_EQ(with("tenant"), (Numbers{0, 1, 2, 3, 5, 6, 7, 28, 29, 30}));
+    EXPECT_EQ(with("tenant"), (Numbers{0, 1, 2, 3, 5, 6, 7, 28, 29, 30, 32, 33, 34}));
     EXPECT_EQ(with("admin"), Admins());
   }
 }

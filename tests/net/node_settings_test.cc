@@ -52,9 +52,10 @@ TEST(NodeSettingsTest, EachFieldOfNodeOptionsHasASetting) {
        FindPairs(ReadSource("server/net/node_settings.cc"), R"(&NodeOptions::(\w+), (\w+)>)")) {
     EXPECT_EQ(fields.erase(field), 1U) << field;
   }
-  // Callbacks have no text, and `memory` sizes the buffers.
+  // Callbacks have no text, `memory` sizes the buffers, and decreed has no client of its own.
   EXPECT_THAT(fields, testing::UnorderedElementsAre(testing::Key("on_fatal"), testing::Key("log"),
                                                     testing::Key("block_cache_bytes"),
+                                                    testing::Key("client_cache_bytes"),
                                                     testing::Key("write_buffer_bytes")));
 }
 

@@ -145,3 +145,41 @@ def test_failures_write_nothing(cluster):
         with raises(decree.Conflict, maybe_applied=False):
             db.transact(lambda txn: [txn.get("n"), db.add("n"), txn.put("k", "")], max_runs=3)
         equal([(item.key, item.text) for item in db.scan()], [(b"n", "3")])
+
+
+def test_increments_and_touches_conflict_only_if_the_run_reads_their_keys(cluster):
+    with connect(cluster.first(4)) as db:
+        for reads in (False, True):
+            db.put("counter", "1")
+            db.put("session", "ann")
+
+            def run(txn, reads=reads):
+                txn.increment("counter", 2)
+                txn.increment("counter", 3)
+                txn.increment("new", ttl_if_new="1h")
+                txn.touch("session", "1h")
+                return reads and txn.get("counter")
+
+            equal(runs(db, run, lambda: db.add("counter", 10)), 2 if reads else 1)
+            equal(db.get("counter").text, "16")
+            equal([bool(db.get(key).expires_at) for key in ("counter", "new", "session")],
+                  [False, True, True])
+        with raises(decree.ConditionFailed):
+            db.transact(lambda txn: (txn.put("other", "v"), txn.touch("absent", "1h")))
+        with raises(decree.Refused):
+            db.transact(lambda txn: (txn.put("other", "v"), txn.increment("session")))
+        with raises(decree.ConditionFailed):
+            db.transact(lambda txn: (txn.touch("other", "1h"), txn.put("other", "v", ttl="keep")))
+        equal(db.get("other"), None)
+        db.transact(lambda txn: (txn.increment("other", ttl_if_new="1h"),
+                                 txn.put("other", "5", ttl="keep")))
+        equal((db.get("other").text, bool(db.get("other").expires_at)), ("5", True))
+
+
+def test_only_a_new_counter_gets_its_ttl(cluster):
+    with connect(cluster.first(4)) as db:
+        equal(db.add("rate", ttl_if_new="1h"), 1)
+        first = db.get("rate").expires_at
+        equal(cluster.cli("add", "rate", "1", "--ttl-if-new", "9h").returncode, 0)
+        equal(db.add("rate", ttl_if_new="9h"), 3)
+        equal((bool(first), db.get("rate").expires_at), (True, first))

@@ -48,18 +48,23 @@ class ReaderCluster : public ClusterModel {
   }
 };
 
-TEST(AllShardsTest, AMajorityIsReportedOnlyIfOtherNodesCouldHoldIt) {
+TEST(AllShardsTest, TheyHoldAMajorityOnlyIfOtherNodesCannot) {
   struct Case {
     std::size_t nodes;
     std::uint32_t replicas;
     std::uint32_t readers;
-    std::size_t shards;
+    int votes;           // of the readers, in each shard
+    std::size_t shards;  // that are reported
   };
-  for (const Case& with : {Case{5, 3, 1, 0}, Case{5, 3, 2, 32}, Case{5, 3, 3, 32}, Case{4, 3, 3, 0},
-                           Case{3, 3, 2, 0}, Case{5, 5, 2, 0}, Case{3, 1, 1, 32}}) {
+  for (const Case& with :
+       {Case{5, 3, 1, 1, 0}, Case{5, 3, 2, 1, 0}, Case{5, 3, 3, 1, 0}, Case{4, 3, 3, 3, 0},
+        Case{3, 3, 2, 2, 0}, Case{5, 5, 2, 2, 0}, Case{7, 5, 4, 2, 0}, Case{3, 1, 1, 1, 32}}) {
     ReaderCluster cluster(std::string(with.nodes, ' '), with.replicas);
     for (std::uint32_t node = 1; node <= with.readers; ++node) cluster.Want(node);
     cluster.Rest();
+    int votes = 0;
+    for (std::uint32_t node = 1; node <= with.readers; ++node) votes += cluster.Voters(node);
+    EXPECT_EQ(votes, 32 * with.votes) << with.readers << " of " << with.nodes << " nodes";
     const ClusterView view{.state = &cluster.truth.state,
                            .all_shards = cluster.truth.AllShardsNodes()};
     EXPECT_EQ(AvoidableAllShardsMajorities(view).size(), with.shards)
@@ -104,7 +109,12 @@ TEST(AllShardsTest, SplitsKeepTheProperty) {
 }
 
 TEST(AllShardsTest, ZonesReplicasSpaceAndDrainsComeFirst) {
-  ReaderCluster zoned("aabc", 3);
+  ReaderCluster crowd("     ", 3);
+  for (const std::uint32_t node : {1, 2}) crowd.Want(node);
+  crowd.Rest();
+  EXPECT_THAT(crowd.Alarm(1) + crowd.Alarm(2), HasSubstr("only a minority"));
+
+  ReaderCluster zoned("aabcde", 5);
   for (const std::uint32_t node : {1, 2}) zoned.Want(node);
   zoned.Rest();
   EXPECT_EQ(zoned.Voters(1) + zoned.Voters(2), 32);

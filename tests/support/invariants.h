@@ -38,7 +38,7 @@
 //          own barrier is chosen; without a lease, a majority answered a round that began after it.
 //   INV-22 a Seal is first proposed at the slot after all that is chosen (step 7); only who found
 //          it in a promise proposes it above others.
-//   INV-23 a read lease ends no later than its leader's lease, and its holder has received every
+//   INV-23 no later ballot leads while a read lease lasts, and its holder has received every
 //          chosen slot. tests/sim/checkers/local_read_checker.h checks this one.
 #pragma once
 

@@ -2,12 +2,14 @@
 
 #include "kv/base/bug.h"
 #include "kv/base/bug_list.h"
+#include "kv/base/bug_list_of_tests.h"
 
 namespace decree {
 
 const std::vector<PlantedBug>& PlantedBugs() {
 #define DECREE_BUG_ROW(name, area, where, what) {#name, area, where, what},
-  static const auto* const bugs = new std::vector<PlantedBug>{DECREE_BUG_LIST(DECREE_BUG_ROW)};
+  static const auto* const bugs = new std::vector<PlantedBug>{
+      DECREE_BUG_LIST(DECREE_BUG_ROW) DECREE_BUG_LIST_OF_TESTS(DECREE_BUG_ROW)};
 #undef DECREE_BUG_ROW
   return *bugs;
 }

@@ -73,7 +73,7 @@ EDGES = {
 # The folders of server/node, lowest first. A file includes only its own folder and earlier ones.
 NODE_FOLDERS = [f"server/node/{name}".rstrip("/") for name in (
     "common", "clock", "health", "context", "compaction", "transfer", "group", "write", "split",
-    "txn", "read", "watch", "read_snapshot", "backup", "repair", "worker", "placement",
+    "txn", "read", "cache", "watch", "read_snapshot", "backup", "repair", "worker", "placement",
     "control/state", "upgrade", "admin", "control/startup", "control/recovery", "control/placement",
     "control/reporting", "control", "")]
 # The same for client/backup.
@@ -93,7 +93,7 @@ EDGE_LAYERS = {"net", "client", "client_public", "cli", "examples", "rocks", "ma
 # The log writers, their files, the threads of the engine, and the rows that
 # threads of an embedding program read belong to the edge.
 EDGE_FILES = ["kv/base/host_process*", "kv/base/newest_value*", "kv/base/process_exit*",
-              "kv/base/per_thread*",
+              "kv/base/per_thread*", "kv/routing/cache/cache_table*",
               "kv/wal/shard_log*", "kv/wal/log_*", "kv/fs/file_*", "kv/fs/posix_*",
               "kv/fs/background_pool*", "kv/fs/io_scheduler*", "kv/engine/table_queue*",
               "kv/engine/row_cut*", "kv/engine/held_view*",

@@ -112,7 +112,7 @@ def system_includes(tree):
             if re.fullmatch(config.EDGE_ONLY_INCLUDES, include.path) and not is_edge(path) \
                     and not excepted(path, "edge-calls"):
                 yield path, include.line, f"<{include.path}> belongs to the edges of the program"
-            if include.path == "atomic" and layer in config.NO_ATOMIC_LAYERS:
+            if include.path == "atomic" and layer in config.NO_ATOMIC_LAYERS and not is_edge(path):
                 yield path, include.line, f"{layer} is pure: no <atomic>"
 
 
@@ -314,7 +314,8 @@ def planted_bugs(tree):
     """Every planted bug of the list stands in product code where the list says, and no other."""
     source = "kv/base/bug_list.h"
     listed = {}
-    text = re.sub(r"\s*\\\n\s*", " ", tree.files.get(source, ""))
+    lists = tree.files.get(source, "") + tree.files.get("kv/base/bug_list_of_tests.h", "")
+    text = re.sub(r"\s*\\\n\s*", " ", lists)
     for name, where in re.findall(r'BUG\((\w+), "\w+", "([^"]*)"', text):
         listed[name] = where.split()
     used = {}
@@ -331,7 +332,7 @@ def planted_bugs(tree):
             yield path, line, f"DECREE_BUG({name}) is not in {source}"
     for path in tree.paths(*CXX):
         if path != "tests/support/planted_bugs.cc":
-            for line, _ in find_all(f'#include "{source}"', tree.files[path]):
+            for line, _ in find_all('#include "kv/base/bug_list', tree.files[path]):
                 yield path, line, "includes the list of bugs, so each new bug would recompile it"
 
 

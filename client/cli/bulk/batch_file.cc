@@ -15,7 +15,7 @@ Error Bad(std::string what) { return Error(Errc::kInvalidArgument, std::move(wha
 
 WriteBatch& Append(const BatchOp& op, WriteBatch& batch) {
   WriteOptions options;
-  options.ttl = milliseconds(op.ttl_ms);
+  (SetsTtlIfNew(op) ? options.ttl_if_new : options.ttl) = milliseconds(TtlOf(op));
   options.if_absent = op.condition.kind == ConditionKind::kAbsent;
   if (op.condition.kind == ConditionKind::kVersionIs)
     options.if_version = Version{op.condition.version};

@@ -208,7 +208,9 @@ int NodeList(Context& context) {
               {}};
   for (const json::value& node : List(*nodes, "nodes")) {
     const bool known = context.format() != Format::kTable || !IsSilent(node);
-    table.rows.push_back({Field(node, "id"), Field(node, "name"), StateOf(node), Field(node, "rpc"),
+    const bool marked = context.format() == Format::kTable && At(node, "ephemeral") == true;
+    const std::string state = StateOf(node) + (marked ? ", ephemeral" : "");
+    table.rows.push_back({Field(node, "id"), Field(node, "name"), state, Field(node, "rpc"),
                           Field(node, "http"), Field(node, "zone"), Field(node, "replicas"),
                           Field(node, "leaders"), known ? FormatBytes(Number(node, "bytes")) : "-",
                           known ? Field(node, "ops_per_s") : "-", DisksOf(node, known)});

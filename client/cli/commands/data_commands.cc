@@ -24,6 +24,7 @@ struct WriteArgs {
   std::string value;
   std::string old_value;
   std::optional<std::string> ttl;
+  std::optional<std::string> ttl_if_new;
   std::optional<std::uint64_t> if_version;
   bool if_absent = false;
   bool dry_run = false;
@@ -41,6 +42,11 @@ Result<WriteOptions> OptionsOf(const WriteArgs& args) {
   WriteOptions options;
   options.if_absent = args.if_absent;
   if (args.if_version) options.if_version = Version{*args.if_version};
+  if (args.ttl_if_new) {
+    const auto ttl = DurationOf("--ttl-if-new", *args.ttl_if_new);
+    if (!ttl) return ttl.error();
+    options.ttl_if_new = *ttl;
+  }
   if (!args.ttl) return options;
   auto ttl = args.ttl == "keep" ? kKeepTtl : DurationOf("--ttl", *args.ttl);
   if (!ttl) return ttl.error();
@@ -381,6 +387,10 @@ void AddCounterCommand(CLI::App& app, Context& context) {
   AddOptionalText(*add, "--ttl", args->ttl,
                   "Expire the key after this time. By default its expiry stays.")
       ->type_name("DURATION");
+  AddOptionalText(*add, "--ttl-if-new", args->ttl_if_new,
+                  "Set this TTL only if the key does not exist, as for a rate limit.")
+      ->type_name("DURATION")
+      ->excludes("--ttl");
   auto* version =
       add->add_option("--if-version", args->if_version, "Add only if the key has this version.")
           ->transform(VersionInEtag)

@@ -61,11 +61,23 @@ struct ClientOptions {  // where a cluster is, and how patient its client
   std::string token_file{};
   // Allows a token without TLS to an address other than loopback, where others could read it.
   bool insecure = false;
+  // Memory for the keys that are read repeatedly; 0: none. Gets stay linearizable. Set it only if
+  // this process's clock never stops while others run, as that of a frozen virtual machine does.
+  std::uint64_t cache_bytes = 0;
+};
+
+// What a client's cache has done so far. All are zero without a cache.
+struct CacheStatistics {
+  std::uint64_t hits = 0;         // gets that it has answered
+  std::uint64_t misses = 0;       // gets that were sent to a node instead
+  std::uint64_t revocations = 0;  // keys that a leader has told it to drop
+  std::uint64_t bytes = 0;        // that it uses now
 };
 
 // "decree://host:port,host:port/?timeout=500ms". The port may be left out (4740); times are a
 // number with ms, s or m. The other options are tls-ca, tls-cert, tls-key and token-file, with a
-// path each, in which %XX stands for a byte, and insecure=true. kInvalidArgument names a mistake.
+// path each, in which %XX stands for a byte, insecure=true, and cache with a size such as 64MiB.
+// kInvalidArgument names a mistake.
 Result<ClientOptions> ParseClientUri(std::string_view uri);
 // "500ms", "2s", "10m", "1h", "7d", also "1.5s" and "1h30m"; above zero, up to 100 years.
 Result<std::chrono::milliseconds> ParseDuration(std::string_view text);
@@ -252,8 +264,9 @@ class Client {
   Result<Version> Cas(std::string_view key, std::string_view expected, std::string_view value,
                       WriteOptions options = {}) const;
   // Adds to a counter and returns the sum. The value is a signed 64-bit decimal number, and an
-  // absent key counts as 0. The key keeps its expiry unless the options have a ttl. kImpossible:
-  // the value is not such a number, or the sum overflows. Conditions as in Put.
+  // absent key counts as 0. The key keeps its expiry unless the options have a ttl; ttl_if_new is
+  // only for an absent key. kImpossible: the value is not such a number, or the sum overflows.
+  // Conditions as in Put.
   Result<std::int64_t> Add(std::string_view key, std::int64_t delta,
                            WriteOptions options = {}) const;
   // Keeps the value, sets the time to live (zero: never expires; options.ttl is not used) and
@@ -323,6 +336,9 @@ class Client {
                            std::string_view body = {},
                            std::chrono::milliseconds timeout = {}) const;
   Result<AdminReply> Admin(AdminCall call) const;
+
+  // See ClientOptions::cache_bytes. The clients of an embedded node share one cache.
+  CacheStatistics CacheStats() const;
 
   // ---- the same, asynchronously ----
   // Each answers what the call without Async returns, to any Asio completion token.

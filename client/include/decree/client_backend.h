@@ -29,6 +29,7 @@ struct AdminCall;        // decree/client.h
 struct AdminReply;       // decree/client.h
 struct KeyRange;         // kv/routing/key_scan.h
 struct ScanRowView;      // kv/routing/key_scan.h
+class CacheTable;        // kv/routing/cache/cache_table.h
 class ShardRanges;       // kv/api/shard_ranges.h
 
 class ClientBackend {
@@ -87,6 +88,8 @@ class ClientBackend {
   // How often the backend has followed its store to a restored cluster. Calls that this ends are
   // answered after the count has grown.
   virtual std::uint64_t RestoresFollowed() const { return 0; }
+  // What a get tries first, and fills through Operation::cache. It lives as long as the backend.
+  virtual CacheTable* Cache() const { return nullptr; }
 
  private:
   std::atomic<std::uint64_t> next_call_{1};

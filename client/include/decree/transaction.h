@@ -72,6 +72,13 @@ class Transaction {
   // a key counts. A ttl of zero never expires, and kKeepTtl keeps the expiry.
   void Put(std::string_view key, std::string_view value, std::chrono::milliseconds ttl = {});
   void Del(std::string_view key);  // likewise; the key need not exist
+  // These two do not read the key, so its other writers cause no conflict, unless this run reads it
+  // too. Increment is Client::Add without a result, and the commit reports its errors. `ttl_if_new`
+  // is as in WriteOptions.
+  void Increment(std::string_view key, std::int64_t delta,
+                 std::chrono::milliseconds ttl_if_new = {});
+  // As Client::Touch. If the key is absent, the transaction fails with kPreconditionFailed.
+  void Touch(std::string_view key, std::chrono::milliseconds ttl);
 
  private:
   friend class Client;
@@ -80,6 +87,14 @@ class Transaction {
   struct Write {
     std::optional<std::string> value;  // none: delete
     std::chrono::milliseconds ttl{0};
+  };
+
+  // Increments and touches of a key whose value the run has not needed.
+  struct Update {
+    std::optional<std::int64_t> delta;
+    std::optional<std::chrono::milliseconds> ttl;  // of the last touch
+    std::chrono::milliseconds ttl_if_new{0};
+    bool must_exist = false;  // a touch came first
   };
 
   Transaction(const Client& client, Clock::time_point deadline, const RetryPolicy& retry)
@@ -95,6 +110,8 @@ class Transaction {
   void NoteConflict();
   Status CheckSize(const WriteBatch& batch) const;
   Error FailRead(std::string_view step, const Error& error);
+  void ApplyUpdate(const std::string& key);
+  std::optional<Error> MissingTouchedKey(const WriteBatch& batch, const Error& failure) const;
   Result<ScanPage> ScanOnce(ScanOptions& options);
   WriteBatch ToBatch(bool with_writes) const;
   std::chrono::milliseconds TimeLeft() const;
@@ -105,7 +122,8 @@ class Transaction {
   const RetryPolicy retry_;
   std::map<std::string, Value, std::less<>> reads_;  // version zero: absent
   std::map<std::string, Write, std::less<>> writes_;
-  Status read_status_;  // the first read that failed
+  std::map<std::string, Update, std::less<>> updates_;  // no key is also in `writes_`
+  Status read_status_;                                  // the first read that failed
   std::set<std::string> range_tokens_;
   std::size_t range_keys_ = 0;
   // What each range of hashes had reached before the last validation, by its first hash.

@@ -82,6 +82,8 @@ class Transaction:
     put = _direct(AsyncTransaction.put)
     delete = _direct(AsyncTransaction.delete)
     add = _blocking(AsyncTransaction.add)
+    increment = _direct(AsyncTransaction.increment)
+    touch = _direct(AsyncTransaction.touch)
     scan = _iterating(AsyncTransaction.scan)
     count = _blocking(AsyncTransaction.count)
 

@@ -77,9 +77,13 @@ class AsyncClient:
             _requests.delete(key, if_version, idempotency_key))
 
     async def add(self, key: Data, delta: int = 1, *, ttl: Duration | None = None,
-                  idempotency_key: str | None = None, timeout: float | None = None) -> int:
-        """Adds to a signed 64-bit decimal counter and returns the sum. An absent key is 0."""
-        [result] = await self.batch(op.add(key, delta, ttl=ttl),
+                  ttl_if_new: Duration | None = None, idempotency_key: str | None = None,
+                  timeout: float | None = None) -> int:
+        """Adds to a signed 64-bit decimal counter and returns the sum. An absent key is 0.
+
+        Only such a key gets `ttl_if_new`. Without a `ttl`, any other keeps its expiry.
+        """
+        [result] = await self.batch(op.add(key, delta, ttl=ttl, ttl_if_new=ttl_if_new),
                                     idempotency_key=idempotency_key, timeout=timeout)
         assert result.value is not None
         return int(result.value)

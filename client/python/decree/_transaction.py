@@ -28,6 +28,48 @@ class _Write:
     ttl: str | None = None
 
 
+@dataclass(frozen=True)
+class _Update:
+    """An increment, or a touch if it has no `delta`."""
+
+    delta: int | None = None
+    ttl: str | None = None  # Of an increment: for a key that is absent.
+
+
+def _sum(key: Data, item: Item | None, delta: int) -> int:
+    old = item.value if item else b"0"
+    if not re.fullmatch(rb"-?\d{1,19}", old) or int(old) + delta not in _COUNTER_VALUES:
+        raise Refused(f"cannot add {delta} to {key!r}: the value or the sum is not a signed "
+                      "64-bit decimal number", "impossible")
+    return int(old) + delta
+
+
+def _require_int(delta: int) -> None:
+    if not isinstance(delta, int):
+        raise TypeError(f"delta must be int, not {type(delta).__name__}")
+
+
+def _new_ttl(ttl: Duration | None, *words: str) -> str | None:
+    if ttl in words:
+        raise ValueError(f"expected a duration, not {ttl!r}")
+    return format_duration(ttl)
+
+
+def _blind_op(key: bytes, changes: list[_Update | _Write]) -> op.Op | None:
+    """One operation that does what the changes do. None: that takes the key's value."""
+    updates = [change for change in changes if isinstance(change, _Update)]
+    if len(updates) < len(changes):
+        return None
+    deltas = [update.delta for update in updates if update.delta is not None]
+    ttls = [update.ttl for update in updates if update.delta is None]
+    if not deltas:
+        return op.touch(key, ttls[-1] or "never")
+    if updates[0].delta is None or ttls[-1:] == ["never"] or sum(deltas) not in _COUNTER_VALUES:
+        return None
+    return op.add(key, sum(deltas), ttl=ttls[-1]) if ttls else op.add(
+        key, sum(deltas), ttl_if_new=updates[0].ttl)
+
+
 def _check_range(token: str | None) -> op.Op:
     return op.Op({"op": "check_range", "token": token})
 
@@ -80,6 +122,7 @@ class AsyncTransaction:
         self._reads: dict[bytes, Item | None] = {}
         self._range_tokens: set[str | None] = set()
         self._writes: dict[bytes, _Write] = {}
+        self._updates: dict[bytes, list[_Update | _Write]] = {}  # These follow `_writes`.
         self._read_error: Error | None = None
         self._conflicted = False
         # All reads show one instant (docs/internals/consistent-reads.md). Tasks that read together
@@ -94,20 +137,66 @@ class AsyncTransaction:
         """Returns the key's item, or None if it is absent."""
         self._require_running()
         name = to_bytes(key)
+        await self._apply_updates(name)
         return self._writes[name].item if name in self._writes else await self._stored(name)
 
     def put(self, key: Data, value: Data, *, ttl: Duration | None = None) -> None:
         """Buffers a write. It removes the key's expiry unless `ttl` is a duration or "keep"."""
         self._require_running()
         name = to_bytes(key)
-        if ttl == "keep" and name in self._writes:
-            ttl = self._writes[name].ttl
-        self._writes[name] = _Write(Item(name, to_bytes(value), 0), format_duration(ttl))
+        self._write(name, _Write(Item(name, to_bytes(value), 0), format_duration(ttl)))
 
     def delete(self, key: Data) -> None:
         """Buffers a delete. The key need not exist."""
         self._require_running()
-        self._writes[to_bytes(key)] = _Write(None)
+        self._write(to_bytes(key), _Write(None))
+
+    def _write(self, key: bytes, write: _Write) -> None:
+        if key in self._updates:  # They may fail, or set the expiry that this write keeps.
+            self._updates[key].append(write)
+        elif write.ttl == "keep" and key in self._writes:
+            self._writes[key] = _Write(write.item, self._writes[key].ttl)
+        else:
+            self._writes[key] = write
+
+    def increment(self, key: Data, delta: int = 1, *, ttl_if_new: Duration | None = None) -> None:
+        """Buffers an add without a result. It does not read the key, so it does not conflict."""
+        self._require_running()
+        _require_int(delta)
+        update = _Update(delta, _new_ttl(ttl_if_new, "keep", "never"))
+        self._updates.setdefault(to_bytes(key), []).append(update)
+
+    def touch(self, key: Data, ttl: Duration) -> None:
+        """Buffers a new TTL, or "never". For an absent key, transact() raises ConditionFailed."""
+        self._require_running()
+        update = _Update(None, _new_ttl(ttl, "keep"))
+        self._updates.setdefault(to_bytes(key), []).append(update)
+
+    async def _apply_updates(self, key: bytes) -> None:
+        """Reads the key, and turns its updates into a write."""
+        if key in self._updates and key not in self._writes:
+            await self._stored(key)
+        try:
+            for update in self._updates.pop(key, []):
+                self._apply_update(key, update)
+        except Error as error:  # The function may catch it, but the update would be lost.
+            self._read_error = self._read_error or error
+            raise
+
+    def _apply_update(self, key: bytes, update: _Update | _Write) -> None:
+        item = self._writes[key].item if key in self._writes else self._reads[key]
+        if isinstance(update, _Write):
+            self._write(key, update)
+        elif update.delta is not None:
+            self.put(key, str(_sum(key, item, update.delta)), ttl="keep" if item else update.ttl)
+        elif item:
+            self.put(key, item.value, ttl=None if update.ttl == "never" else update.ttl)
+        else:
+            raise ConditionFailed(f"cannot touch {key!r}: it does not exist", "precondition_failed")
+
+    async def _apply_updates_within(self, keys: Range) -> None:
+        for key in [key for key in self._updates if key in keys]:
+            await self._apply_updates(key)
 
     def add(self, key: Data, delta: int = 1) -> Coroutine[Any, Any, int]:
         """Reads a counter, adds to it and returns the sum. The key keeps its expiry."""
@@ -115,17 +204,13 @@ class AsyncTransaction:
         return self._adds[-1]
 
     async def _add(self, key: Data, delta: int) -> int:
-        if not isinstance(delta, int):
-            raise TypeError(f"delta must be int, not {type(delta).__name__}")
+        _require_int(delta)
         await self.get(key)
         item = await self.get(key)  # Another task may have added while the first get waited.
-        old = item.value if item else b"0"
-        if not re.fullmatch(rb"-?\d{1,19}", old) or int(old) + delta not in _COUNTER_VALUES:
-            raise Refused(f"cannot add {delta} to {key!r}: the value or the sum is not a signed "
-                          "64-bit decimal number", "impossible")
+        total = _sum(key, item, delta)
         may_expire = item and (item.expires_at or item.key in self._writes)
-        self.put(key, str(int(old) + delta), ttl="keep" if may_expire else None)
-        return int(old) + delta
+        self.put(key, str(total), ttl="keep" if may_expire else None)
+        return total
 
     async def scan(self, prefix: Data = "", *, start: Data = "", end: Data = "",
                    limit: int | None = None, reverse: bool = False,
@@ -137,6 +222,7 @@ class AsyncTransaction:
         """
         keys, wanted, cursor = Range(prefix, start, end), rows_wanted(limit), None
         query = keys.query(reverse=reverse, keys_only=keys_only, range_token=True)
+        await self._apply_updates_within(keys)
         own = _Overlay(self._writes, keys, reverse)
         while wanted:
             rows = min(wanted + own.deletes(), PAGE_ROWS)
@@ -157,6 +243,7 @@ class AsyncTransaction:
     async def count(self, prefix: Data = "", *, start: Data = "", end: Data = "") -> int:
         """Counts the keys of a range. Any change within the range conflicts."""
         keys = Range(prefix, start, end)
+        await self._apply_updates_within(keys)
         query = keys.query(range_token=True)
         total, token = await self._read(_requests.count(query))
         await self._add_range(token)
@@ -170,6 +257,9 @@ class AsyncTransaction:
             if not inspect.isawaitable(running := function(self)):
                 raise TypeError("the transaction's function must be `async def`, without `yield`")
             result: T = await running
+            for key, updates in list(self._updates.items()):
+                if key in self._writes or not _blind_op(key, updates):
+                    await self._apply_updates(key)
         finally:
             self._ended = True
         if any(inspect.getcoroutinestate(add) != inspect.CORO_CLOSED for add in self._adds):
@@ -215,8 +305,7 @@ class AsyncTransaction:
         if self._versions is None and len(self._reads) >= _FEW_READS:
             versions = await self._read(_requests.versions())
             self._versions = versions
-        checks = [_check_range(token) for token in self._range_tokens] + [
-            op.check(key, item.version if item else 0) for key, item in self._reads.items()]
+        checks = self._checks()
         try:
             return await self._read(_requests.batch([*checks, also]), len(checks) + 1)
         finally:
@@ -247,7 +336,9 @@ class AsyncTransaction:
             version = versions.pop(key, None)
             ops.append(op.put(key, write.item.value, ttl=write.ttl, if_version=version)
                        if write.item else op.delete(key, if_version=version))
-        return ops + [op.check(key, version) for key, version in versions.items()]
+        ops += [op.check(key, version) for key, version in versions.items()]
+        return ops + [blind for key, updates in self._updates.items()
+                      if (blind := _blind_op(key, updates))]
 
     async def _commit(self) -> bool:
         """Returns False if something that the run read has changed."""
@@ -260,9 +351,25 @@ class AsyncTransaction:
         try:
             if ops:
                 await self._caller.call(_requests.batch(ops))
+        except ConditionFailed as failure:
+            # The updates come last. If only they have failed, another run would fail too.
+            touched = failure.op is not None and failure.op >= len(ops) - len(self._updates)
+            if touched and await self._reads_are_current():
+                raise
+            return False
+        return True
+
+    async def _reads_are_current(self) -> bool:
+        try:
+            if checks := self._checks():
+                await self._caller.call(_requests.batch(checks))
         except ConditionFailed:
             return False
         return True
+
+    def _checks(self) -> list[op.Op]:
+        return [_check_range(token) for token in self._range_tokens] + [
+            op.check(key, item.version if item else 0) for key, item in self._reads.items()]
 
 
 async def transact(caller: Caller, function: Callable[[AsyncTransaction], Awaitable[T]],

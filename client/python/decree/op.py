@@ -44,9 +44,13 @@ def check(key: Data, version: int) -> Op:
 
 
 def add(key: Data, delta: int = 1, *, ttl: Duration | None = None,
-        if_version: int | None = None) -> Op:
-    """Adds to a signed 64-bit decimal counter. Without a `ttl`, the key keeps its expiry."""
-    return _op("add", key, delta=delta, ttl=format_duration(ttl), if_version=if_version)
+        ttl_if_new: Duration | None = None, if_version: int | None = None) -> Op:
+    """Adds to a signed 64-bit decimal counter. Without a `ttl`, the key keeps its expiry.
+
+    `ttl_if_new` is a TTL for a key that was absent.
+    """
+    return _op("add", key, delta=delta, ttl=format_duration(ttl),
+               ttl_if_new=format_duration(ttl_if_new), if_version=if_version)
 
 
 def touch(key: Data, ttl: Duration, *, if_version: int | None = None) -> Op:

@@ -1,11 +1,10 @@
 #include "client/src/transport/io_loop.h"
 
-#include <time.h>
-
 #include <boost/asio/post.hpp>
 #include <chrono>
 #include <random>
 
+#include "client/src/boot_time.h"
 #include "kv/base/host_process.h"
 #include "kv/base/own_thread.h"
 #include "kv/base/process_exit.h"
@@ -62,11 +61,7 @@ void IoLoop::RunDue() {
   Arm();
 }
 
-Instant IoLoop::Now() {
-  timespec now{};
-  clock_gettime(CLOCK_BOOTTIME, &now);
-  return Instant{static_cast<std::int64_t>(now.tv_sec) * 1'000'000'000 + now.tv_nsec};
-}
+Instant IoLoop::Now() { return BootTime(); }
 
 WallMs IoLoop::WallNow() {
   const auto now = std::chrono::system_clock::now().time_since_epoch();

@@ -103,6 +103,7 @@ std::uint64_t Link::Refuse(RpcReply reply, Errc code, const std::string& why) {
 
 void Link::Close() {
   if (state_ == State::kClosed) return;
+  if (frames_) frames_->Kick();  // such as the release of a cache's leases
   HangUp();
   state_ = State::kClosed;
   AnswerAll(Errc::kUnavailable, "the client is closing");

@@ -110,6 +110,8 @@ struct WriteOptions {                    // conditions are decided in the replic
   // none.
   IdempotencyKey idempotency_key{};
   RetryPolicy retry = {};
+  // Of an add, instead of `ttl`: only a key that was absent gets it, and another keeps its expiry.
+  std::chrono::milliseconds ttl_if_new{0};
 };
 
 // Limits of the data model.

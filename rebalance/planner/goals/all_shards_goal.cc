@@ -1,4 +1,5 @@
 // Nodes with the option all_shards have a voter of every shard, so that they can answer all reads.
+// MinorityGoal comes first, and limits how many of them can.
 #include "kv/base/bug.h"
 #include "rebalance/monitor/quorum.h"
 #include "rebalance/planner/goals/goals.h"
@@ -74,6 +75,8 @@ class AllShardsGoal : public ShardGoal {
     }
     for (const ReplicaModel& replica : shard.replicas) {
       if (std::ranges::count(readers_, &replica.node()) > 0) continue;
+      if (replica.voter() && shard.InMinority(reader) && shard.MinorityRoom(replica.disk) <= 0)
+        continue;
       for (const DiskModel* disk : reader.disks) steps.push_back({&shard, replica.disk, disk});
     }
     return steps;
@@ -108,6 +111,11 @@ class AllShardsGoal : public ShardGoal {
     if (const ReplicaModel* learner = shard.On(reader); learner && !learner->disk->open())
       return {
           {Refusal::kNotOpen, Describe(model_, Refusal::kNotOpen, {&shard, {}, learner->disk})}};
+    if (shard.InMinority(reader) && shard.MinorityRoom() <= 0) {
+      return {{Refusal::kNoTarget,
+               "such nodes get only a minority of the voters, so that the store survives without "
+               "them; raise replicas"}};
+    }
     return {{Refusal::kNoTarget,
              shard.On(reader) ? "its vote would crowd a zone, or be that of another such node"
                               : "other nodes with all_shards hold all replicas; raise replicas"}};

@@ -10,6 +10,7 @@ namespace decree::rebalance {
 std::unique_ptr<PlanGoal> MakeRepairGoal(const PlanModel& model);
 std::unique_ptr<PlanGoal> MakeVoteGoal(const PlanModel& model);
 std::unique_ptr<PlanGoal> MakeDrainGoal(const PlanModel& model);
+std::unique_ptr<PlanGoal> MakeMinorityGoal(const PlanModel& model);
 std::unique_ptr<PlanGoal> MakeZoneGoal(const PlanModel& model);
 // all_shards_goal.cc
 std::unique_ptr<PlanGoal> MakeAllShardsGoal(const PlanModel& model);

@@ -1,4 +1,5 @@
-// Every group has its replicas and its votes, off draining disks and in different zones.
+// Every group has its replicas and its votes: off draining disks, mostly on nodes that stay, and in
+// different zones.
 #include <climits>
 #include <tuple>
 
@@ -27,7 +28,8 @@ void SortByUrgency(const PlanModel& model, std::vector<const ShardModel*>& shard
 }
 
 // The best disk goes by zone, then by count, then by bytes. One at which the shard's last moves
-// failed comes last. A missing replica goes above the high mark if no disk has room below it.
+// failed comes last, and one that gives the minority too many votes before it. A missing replica
+// goes above the high mark if no disk has room below it.
 void OfferTargets(const PlanModel& model, const ShardModel& shard, const ReplicaModel* leaving,
                   Candidates& candidates) {
   const DiskModel* from = leaving ? leaving->disk : nullptr;
@@ -39,10 +41,11 @@ void OfferTargets(const PlanModel& model, const ShardModel& shard, const Replica
       const Candidates::Rank& best = candidates.best_rank();
       if (candidates.best() && best[0] + best[2] == 0 && level > best[3]) continue;
       const ZoneCollisions collisions = shard.Collisions(from, disk);
+      const bool crowds = shard.InMinority(*disk.node) && shard.MinorityRoom(from) <= 0;
       candidates.Offer(Step{&shard, from, &disk, Step::Kind::kMove, room},
-                       {shard.FailedAt(disk) ? 1.0 : 0.0, static_cast<double>(collisions.live),
-                        static_cast<double>(collisions.all), level,
-                        weighs * (disk.mebibytes + shard.mebibytes) / disk.weight});
+                       {(shard.FailedAt(disk) ? 2.0 : 0.0) + (crowds ? 1.0 : 0.0),
+                        static_cast<double>(collisions.live), static_cast<double>(collisions.all),
+                        level, weighs * (disk.mebibytes + shard.mebibytes) / disk.weight});
     }
     if (candidates.best() || (leaving && !leaving->lost())) return;
   }
@@ -127,6 +130,7 @@ class RepairGoal : public ShardGoal {
     const auto surplus = std::ranges::max_element(shard.replicas, {}, [&](const auto& replica) {
       const DiskModel& disk = *replica.disk;
       return std::tuple(replica.lost(), !replica.voter() && !replica.live(), replica.draining(),
+                        shard.InMinority(*disk.node) && shard.MinorityRoom() < 0,
                         shard.Collisions(&disk, disk), !disk.node->all_shards,
                         disk.node != shard.leader, !replica.voter(), disk.count / disk.weight,
                         disk.mebibytes / disk.weight, disk.node->id);
@@ -225,8 +229,11 @@ class VoteGoal : public ShardGoal {
       return decision("waits for its vote", Goal::kReplicas, MoveCause::kFill);
     if (!learner.disk->open() || model_.AwayVoter(shard, nullptr)) return std::nullopt;
     if (Count(shard, &ReplicaModel::draining) == 0 &&
-        WouldTakeVote(shard, learner, {.zones = zones_}))
-      return decision("takes a vote from a zone that has too many", Goal::kZones, MoveCause::kFill);
+        WouldTakeVote(shard, learner, {.zones = zones_})) {
+      return decision(shard.MinorityRoom() < 0 ? "takes a vote from the nodes that come and go"
+                                               : "takes a vote from a zone that has too many",
+                      Goal::kZones, MoveCause::kFill);
+    }
     if (voters != 1 || !model_.view().maintained.contains(shard.leader_id())) return std::nullopt;
     // The cause is not kFill, because repair is often switched off during maintenance.
     return decision("takes the only vote: " + NameOf(*shard.leader) + " is under maintenance",
@@ -272,6 +279,47 @@ class DrainGoal : public ShardGoal {
       if (!replica.draining() || candidates.best()) continue;
       if (model_.AwayVoter(shard, replica.disk)) SOMETIMES(plan_drain_waits_for_a_voter);
       OfferTargets(model_, shard, &replica, candidates);
+    }
+  }
+};
+
+// The nodes that come and go hold only a minority of the voters.
+class MinorityGoal : public ShardGoal {
+ public:
+  explicit MinorityGoal(const PlanModel& model)
+      : ShardGoal(model, {Goal::kReplicas, Urgency::kZones}) {
+    ListCostlyShards();
+    SortByUrgency(model, shards_);
+  }
+
+  int CostOf(const ShardModel& shard) const final { return std::max(0, -shard.MinorityRoom()); }
+  Decision Decide(const PlanAction& /*action*/, const Step& /*step*/) const override {
+    SOMETIMES(plan_limits_the_minority);
+    return {kReason, Goal::kReplicas};
+  }
+  std::string Objection() const override {
+    return "nodes that are ephemeral or have all_shards would hold most voters";
+  }
+  void Explain(Candidates& /*candidates*/, Rejections& rejections) const override {
+    for (const ShardModel* shard : shards_) {
+      if (CostOf(*shard) == 0 || shard->promoted) continue;
+      rejections.Add(*shard, {}, {}, Refusal::kNoTarget,
+                     std::string(kReason) + ", and no other node can take one now");
+    }
+  }
+
+ private:
+  static constexpr char kReason[] = "nodes that are ephemeral or have all_shards hold most voters";
+
+  // A promotion assigns all votes again. A node that wants all shards gives its voter up last.
+  void ProposeFor(const ShardModel& shard, Candidates& candidates) const override {
+    if (CostOf(shard) == 0 || shard.promoted) return;
+    for (const bool wanted : {false, true}) {
+      for (const ReplicaModel& replica : shard.replicas) {
+        if (!candidates.best() && replica.voter() && shard.InMinority(replica.node()) &&
+            replica.node().all_shards == wanted)
+          OfferTargets(model_, shard, &replica, candidates);
+      }
     }
   }
 };
@@ -360,6 +408,7 @@ bool WouldTakeVote(const ShardModel& shard, const ReplicaModel& learner, MemberF
   MoveRecord promotion;
   promotion.target = {id, learner.node().id, learner.disk->id, false};
   facts.caught_up = {id};
+  facts.minority = *shard.minority;
   facts.wanted = static_cast<std::uint32_t>(config.voters.size());
   const NextMembers next = MembersAfter(promotion, config, facts);
   return std::ranges::count(next.voters, id, &consensus::Member::id) > 0;
@@ -373,6 +422,9 @@ std::unique_ptr<PlanGoal> MakeVoteGoal(const PlanModel& model) {
 }
 std::unique_ptr<PlanGoal> MakeDrainGoal(const PlanModel& model) {
   return std::make_unique<DrainGoal>(model);
+}
+std::unique_ptr<PlanGoal> MakeMinorityGoal(const PlanModel& model) {
+  return std::make_unique<MinorityGoal>(model);
 }
 std::unique_ptr<PlanGoal> MakeZoneGoal(const PlanModel& model) {
   return std::make_unique<ZoneGoal>(model);

@@ -67,7 +67,8 @@ enum decree_flag {
   DECREE_OVERWRITE = 256,    // restore of a prefix: replace existing keys
   DECREE_FULL = 512,         // backup: share no files with an earlier one
   DECREE_TAKE_OVER = 1024,   // backup: the location's newest one may be another cluster's
-  DECREE_PER_SHARD = 2048    // read, scan: each shard and page may show an instant of its own
+  DECREE_PER_SHARD = 2048,   // read, scan: each shard and page may show an instant of its own
+  DECREE_TTL_IF_NEW = 4096   // add: only a key that was absent gets `ttl_ms`
 };
 
 typedef struct decree_t decree_t;                    // an embedded store, or a client of a cluster
@@ -106,7 +107,7 @@ typedef struct decree_read_options_t decree_read_options_t;  // see the struct
 struct decree_write_options_t {
   size_t struct_size;           // sizeof this struct
   uint32_t timeout_ms;          // 0: the connection's timeout
-  uint32_t flags;               // DECREE_IF_ABSENT, DECREE_IF_PRESENT or DECREE_IF_VERSION
+  uint32_t flags;               // DECREE_IF_ABSENT, _IF_PRESENT or _IF_VERSION; DECREE_TTL_IF_NEW
   uint64_t ttl_ms;              // the key expires this long after the write; 0: no TTL
   uint64_t if_version;          // only at this version; 0: no condition, unless DECREE_IF_VERSION
   const char* idempotency_key;  // a write repeated under this string runs once; NULL: none
@@ -169,6 +170,16 @@ struct decree_restore_summary_t {
 };
 typedef struct decree_restore_summary_t decree_restore_summary_t;  // see the struct
 
+// What a cache has done so far. The caller sets struct_size, and the library the other fields.
+struct decree_cache_stats_t {
+  size_t struct_size;    // sizeof this struct
+  uint64_t hits;         // gets that it has answered
+  uint64_t misses;       // gets that were sent to a node instead
+  uint64_t revocations;  // keys that a leader has told it to drop
+  uint64_t bytes;        // that it uses now
+};
+typedef struct decree_cache_stats_t decree_cache_stats_t;  // see the struct
+
 // The library's release, such as "0.1.0". The string is static.
 const char* decree_version(void);
 // The name of a code, such as "not_found", or "unknown_code". The string is static.
@@ -202,8 +213,14 @@ void decree_report_free(char* report);
 int decree_connect(const char* uri, decree_t** db, decree_error_t** error);
 // The port that an embedded store bound for its `listen` setting; otherwise 0.
 uint16_t decree_listen_port(const decree_t* db);
-// Waits until every shard of an embedded store's cluster has a leader.
+// Waits until every shard of an embedded store's cluster has a leader. A store that has just joined
+// also waits until it has caught up, and the cluster has replaced the voters that it has lost.
 int decree_wait_ready(decree_t* db, uint32_t timeout_ms, decree_error_t** error);
+// Moves the replicas of an embedded store to the other nodes, and removes it from its cluster. Then
+// close it, and delete its directory. DECREE_IMPOSSIBLE: the other nodes cannot take them.
+int decree_leave(decree_t* db, uint32_t timeout_ms, decree_error_t** error);
+// The statistics of the cache, which "cache=64MiB" turns on in a URI or among the settings.
+int decree_cache_stats(const decree_t* db, decree_cache_stats_t* stats, decree_error_t** error);
 // Reads an embedded store's certificates and auth file again, as SIGHUP makes decreed do.
 // DECREE_INVALID_ARGUMENT names a file that cannot be used; what was read from it before stays.
 int decree_read_keys_again(decree_t* db, decree_error_t** error);
@@ -337,6 +354,13 @@ int decree_transaction_put(decree_transaction_t* txn, const char* key, size_t ke
                            const char* value, size_t value_size, uint64_t ttl_ms);
 // Deletes a key at the commit.
 int decree_transaction_delete(decree_transaction_t* txn, const char* key, size_t key_size);
+// Adds to a counter at the commit. It does not read the key, so it does not conflict.
+int decree_transaction_increment(decree_transaction_t* txn, const char* key, size_t key_size,
+                                 int64_t delta);
+// Sets a key's TTL at the commit, likewise; 0 removes it. If the key does not exist, the
+// transaction fails with DECREE_PRECONDITION_FAILED.
+int decree_transaction_touch(decree_transaction_t* txn, const char* key, size_t key_size,
+                             uint64_t ttl_ms);
 // Reads the first `page_rows` rows of a range, or for 0 all of them. Only a change up to the last
 // of those conflicts. Free the rows with decree_results_free.
 int decree_transaction_scan(decree_transaction_t* txn, const decree_scan_options_t* options,

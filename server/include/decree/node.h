@@ -86,7 +86,7 @@ class Node {
   // same directories. kLocked: another process has the directory. kWrongCluster: it belongs to
   // another cluster. kCorruption, kIo, kNoSpace name the file; kInvalidArgument the option.
   // kNotFound: a directory is empty while the only copy of a shard is missing, as with an unmounted
-  // disk; or the store needs Init.
+  // disk; or the store needs Init. kImpossible: the node was removed from its cluster.
   static Result<std::unique_ptr<Node>> Open(NodeOptions options);
 
   // Creates a new store and closes it, as `decreed --init` does. A store with an address other than
@@ -110,7 +110,9 @@ class Node {
   // run on the calling thread where a replica on this node may answer them from memory.
   Client client();
 
-  // Succeeds once every shard has a leader that answers. kUnavailable: the timeout has passed.
+  // Succeeds once every shard has a leader that answers. A node that has newly joined also
+  // waits until all voters of all shards are up and have caught up, so that a rollout halts while
+  // the cluster could not lose another node. kUnavailable: the timeout has passed.
   // kInvalidArgument: the cluster has other nodes, but this one was opened without `listen`.
   Status WaitReady(std::chrono::milliseconds timeout);
 
@@ -149,6 +151,10 @@ class Node {
   // Moves everything off a node, and lets it take replicas again. Returns once that is decided.
   Status Drain(std::uint32_t node);
   Status Undrain(std::uint32_t node);
+  // Drains this node and removes it from its cluster, also while other nodes leave. Its clients'
+  // calls then answer kShuttingDown; stop it, and delete its directories. kImpossible: the other
+  // nodes cannot take its replicas. kDeadlineExceeded: the drain goes on, so call it again.
+  Status Leave(std::chrono::milliseconds timeout);
   // Raises the cluster's format level to the newest, after which no node can be downgraded.
   // Succeeds also if it is there already. kConflict: a node still runs an older release.
   // By default the cluster does this by itself, so the call only ends the wait.
@@ -167,8 +173,9 @@ class Node {
   // Flushing unreplicated shards, which speeds up the next Open, can add about 2 seconds.
   // Calls made later answer kShuttingDown. Again: nothing. Not inside a completion handler.
   // With `backup_to`, it first saves unsaved writes if the store cannot go on without this node.
+  // An `ephemeral` node leaves its cluster before that, also in the destructor.
   void Stop(std::chrono::milliseconds grace);
-  // The same, but returns the error of that last backup. The store is closed in any case.
+  // The same, but returns the error of those two steps. The store is closed in any case.
   Status StopAndReport(std::chrono::milliseconds grace);
   // Creates a backup location, as `decree backups init` does, so that `restore_if_new` may start an
   // empty store there. Do not call it before every Open: a wrong URL would then go unnoticed.

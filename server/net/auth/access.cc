@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/beast/core/string.hpp>
 
+#include "kv/api/cache.h"
 #include "kv/api/command.h"
 #include "kv/api/read_many.h"
 #include "kv/api/scan_shards.h"
@@ -253,6 +254,15 @@ std::string WhyNot(const Access& access, RpcRequest& request) {
       const bool all = !read || std::all_of(read->keys.begin(), read->keys.end(), inside);
       return all ? std::string() : OutsideText(access.prefix);
     }
+    case Method::kFillCache: {
+      const auto fill = DecodeRequest<Method::kFillCache>(request);
+      if (fill && !fill->key.starts_with(access.prefix)) return OutsideText(access.prefix);
+      return NarrowBody<CacheFill>(access.prefix, request);
+    }
+    case Method::kPollCache:
+      return NarrowBody<CachePoll>(access.prefix, request);
+    case Method::kRenewCache:
+      return NarrowBody<CacheRenewal>(access.prefix, request);
     case Method::kScan:
       return NarrowBody<ScanRequest>(access.prefix, request);
     case Method::kScanShards:

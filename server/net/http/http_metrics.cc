@@ -188,6 +188,12 @@ void Add(Text& text, const node::HostTimes& times) {
   text.Family("decree_read_lease_waits_total", "counter",
               "Writes that had a quorum and still waited for the holder of a read lease.");
   text.Sample("decree_read_lease_waits_total", std::to_string(times.writes_delayed_by_holders));
+  text.Family("decree_cache_revocations_total", "counter",
+              "Keys that leaders on this node revoked from the cache of a client.");
+  text.Sample("decree_cache_revocations_total", std::to_string(times.cache_revocations));
+  text.Family("decree_cache_waits_total", "counter",
+              "Writes that waited for a client to drop a key from its cache.");
+  text.Sample("decree_cache_waits_total", std::to_string(times.cache_waits));
   text.Family("decree_transactions_total", "counter",
               "Batches across shards that this node coordinated.");
   text.Sample("decree_transactions_total", std::to_string(times.transactions));
@@ -505,6 +511,10 @@ std::string ToPrometheus(const HttpMetrics& metrics, const NodeFacts& facts,
   Add(text, figures.remembered);
   text.Gauge("decree_memory_budget_bytes", "Memory budget of this node, or 0 if it has none.",
              figures.memory_budget_bytes);
+  text.Gauge("decree_cache_holders", "Caching clients, counted once for each shard that they use.",
+             figures.cache_holders);
+  text.Gauge("decree_cache_holder_bytes", "Memory that records which client caches which key.",
+             figures.cache_holder_bytes);
   text.Gauge("decree_row_cache_bytes", "Memory that the row cache uses.", figures.row_cache.bytes);
   text.Family("decree_row_cache_hits_total", "counter", "Lookups that the row cache answered.");
   text.Sample("decree_row_cache_hits_total", std::to_string(figures.row_cache.hits));

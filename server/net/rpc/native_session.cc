@@ -240,7 +240,8 @@ void NativeSession::OnRequest(const Frame& frame) {
   const bool is_open = guard_ == nullptr || !guard_->closed();
   const bool restores = restorer_ && (is_open || (access_ && access_->role == Role::kAdmin));
   const std::string_view closed = peer || restores ? "" : door_.WhyRefusesClients();
-  if (!closed.empty() && IsShardCall(request.method)) {
+  // A caching client must be able to release its leases.
+  if (!closed.empty() && IsShardCall(request.method) && request.method != Method::kRenewCache) {
     ++unanswered_;
     return Refuse(id, Errc::kUnavailable, std::string(closed));
   }

@@ -83,8 +83,8 @@ void AddAllShardsAlarms(const AdminView& view, json::array& alarms) {
   AddNodeAlarm(alarms, "all_shards_majority", {},
                "nodes with all_shards (" + nodes + ") hold most voters of " +
                    rebalance::NameGroups(shards) +
-                   ", which would stop without them; raise replicas to more than twice their "
-                   "number, or set all_shards on fewer nodes",
+                   ", which would stop without them; with fewer than three replicas, raise "
+                   "replicas, and otherwise see `decree plan --explain`",
                shards.front());
 }
 

@@ -350,6 +350,7 @@ json::object NodesJson(const AdminView& view) {
   json::array nodes;
   auto contents = ContentsOfDisks(view);
   for (const auto& [id, node] : view.state.nodes()) {
+    if (node.ephemeral && node.state == rebalance::NodeState::kRemoved) continue;
     const NodeTotals totals = TotalsOf(view, id);
     json::object told{
         {"id", id.value},
@@ -373,6 +374,7 @@ json::object NodesJson(const AdminView& view) {
     told["load"] = load ? json::value(*load) : json::value();
     told["speed"] = view.cluster().SpeedOf(id);
     told["all_shards"] = view.cluster().all_shards.contains(id);
+    told["ephemeral"] = node.ephemeral;
     told["health"] = NameOf(view.cluster().HealthOf(id).state);
     nodes.push_back(std::move(told));
   }

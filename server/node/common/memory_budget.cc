@@ -36,9 +36,11 @@ MemoryBudget SharesOf(const MemorySettings& settings) {
   budget.pinned_bytes = 25 * percent;
   // Counted once: the queue is above the writes in progress, so only a stalled peer fills it.
   budget.peer_queue_bytes = std::min(10 * percent, budget.peer_queue_bytes);
+  budget.cache_holder_bytes = std::min(2 * percent, budget.retained_log_bytes);
   // The last 5% are left for memory that the allocator holds but does not use.
   const std::uint64_t cache = 95 * percent - unflushed - budget.retained_log_bytes -
-                              budget.request_bytes - budget.peer_queue_bytes;
+                              budget.request_bytes - budget.peer_queue_bytes -
+                              budget.cache_holder_bytes;
   budget.row_cache_bytes = std::min(cache / 4, kMaxRowCacheBytes);
   budget.head_cache_bytes = cache / 5;
   budget.block_cache_bytes =

@@ -20,7 +20,8 @@ struct MemoryBudget {
   std::uint64_t row_cache_bytes = std::uint64_t{32} << 20;
   std::uint64_t head_cache_bytes = std::uint64_t{48} << 20;  // store::HeadBudget
   std::uint64_t request_bytes = kUnlimitedBytes;  // large requests and responses in progress
-  std::uint64_t pinned_bytes = std::uint64_t{256} << 20;  // recent writes that snapshots keep
+  std::uint64_t pinned_bytes = std::uint64_t{256} << 20;       // recent writes that snapshots keep
+  std::uint64_t cache_holder_bytes = std::uint64_t{64} << 20;  // which client caches which key
 
   // ---- per disk ----
   std::uint64_t block_cache_bytes = std::uint64_t{128} << 20;

@@ -93,6 +93,7 @@ struct NodeConfig {
   bool guarded = false;     // its doors ask who comes; told to those who change tokens
   bool all_shards = false;  // the planner gives this node a voter of every shard
   BackupConfig backup = {};
+  bool ephemeral = false;  // its disks do not outlive it
 };
 
 // The first worker, because a node may have only one.

@@ -19,7 +19,8 @@ namespace decree::node {
 enum class ReadinessScope : std::uint8_t {
   kAllVoters,  // /readyz?strict=true
   kThisNode,   // /readyz?caught_up=true
-  kServing     // /readyz?serving=true
+  kServing,    // /readyz?serving=true
+  kNewNode     // Node::WaitReady; on a node that has joined, also a part of kThisNode
 };
 
 class NodeDoor {

@@ -28,8 +28,8 @@ struct HostTimes {
   // From arrival to answer, of those that succeeded; of a part of them, if there are many.
   Histogram reads;
   Histogram writes;
-  Histogram commits;  // from the proposal of a batch until it is chosen
-  Histogram applies;  // of what was chosen, to the rows
+  Histogram commits;        // from the proposal of a batch until it is chosen
+  Histogram applies;        // of what was chosen, to the rows
   Histogram worker_delays;  // how late a timer ran, sampled while requests arrive
   // All that arrived.
   std::uint64_t reads_asked = 0;
@@ -45,6 +45,8 @@ struct HostTimes {
   std::uint64_t forwarded = 0;       // calls to other nodes, for the clients of this one
   std::uint64_t follower_reads = 0;  // linearizable ones, answered under a read lease
   std::uint64_t writes_delayed_by_holders = 0;
+  std::uint64_t cache_revocations = 0;
+  std::uint64_t cache_waits = 0;  // of writes, for a revocation
 
   void Merge(const HostTimes& others) {
     reads.Merge(others.reads);
@@ -65,6 +67,8 @@ struct HostTimes {
     forwarded += others.forwarded;
     follower_reads += others.follower_reads;
     writes_delayed_by_holders += others.writes_delayed_by_holders;
+    cache_revocations += others.cache_revocations;
+    cache_waits += others.cache_waits;
   }
 };
 
@@ -158,6 +162,8 @@ struct NodeFigures {
   std::uint64_t direct_reads = 0;  // that ran on the threads of an embedding program
   std::int64_t clock_skew_ms = 0;  // of this node's wall clock from the majority's
   BackupStatus backup;
+  std::uint64_t cache_holders = 0;  // registrations of caching clients
+  std::uint64_t cache_holder_bytes = 0;
 };
 
 }  // namespace decree::node

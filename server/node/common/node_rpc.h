@@ -120,11 +120,17 @@ struct ReportChanges {
   DECREE_FIELDS(id, base, report, removed)
 };
 // Each section is the trailing field of the one before it, so an empty end is not sent.
+struct BackupSection {
+  rebalance::BackupReport backup;
+  Trailing<bool> ephemeral = {};  // from format level 8 on
+  bool operator==(const BackupSection&) const = default;
+  DECREE_FIELDS(backup, ephemeral)
+};
 struct WarningSection {
   std::vector<rebalance::NodeWarning> warnings;
-  Trailing<rebalance::BackupReport> backup = {};
+  Trailing<BackupSection> next = {};
   bool operator==(const WarningSection&) const = default;
-  DECREE_FIELDS(warnings, backup)
+  DECREE_FIELDS(warnings, next)
 };
 struct ProfileSection {
   rebalance::NodeProfile node;

@@ -33,6 +33,13 @@ class KeptLog {
   std::atomic<std::size_t> bytes_{0};
 };
 
+// The sums over the CacheHolders of all shards.
+struct CacheUsage {
+  std::atomic<std::size_t> shards{0};  // that have a registration; they share the budget evenly
+  std::atomic<std::size_t> registrations{0};
+  std::atomic<std::size_t> bytes{0};
+};
+
 struct NodeResources {
   NodeConfig config;
   Transport* transport = nullptr;
@@ -48,6 +55,7 @@ struct NodeResources {
   std::atomic<bool> read_only{false};       // during a shutdown (kv/api/restore.h)
 
   KeptLog kept_log;
+  CacheUsage cache_usage;
   std::shared_ptr<store::RowCache> row_cache;      // may be null
   std::shared_ptr<store::HeadBudget> head_budget;  // likewise
   // Writes count on followers too, because they share the node's log and threads.

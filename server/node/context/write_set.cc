@@ -7,7 +7,6 @@
 #include "kv/base/bug.h"
 
 namespace decree::node {
-namespace {
 
 // A commit names no keys, but its Prepare did, and is either unapplied or holds their locks. The
 // switch has no default, so that the compiler asks about a new kind.
@@ -32,8 +31,6 @@ bool ChangesOnlyNamedKeys(CommandKind kind) {
   }
   return false;
 }
-
-}  // namespace
 
 WriteSet::WriteSet(const consensus::Decree& decree) : all_keys_(EndsEpoch(decree.kind)) {
   if (decree.kind != consensus::DecreeKind::kCommandBatch) return;

@@ -11,6 +11,9 @@
 
 namespace decree::node {
 
+// False: the command may change any key.
+bool ChangesOnlyNamedKeys(CommandKind kind);
+
 class WriteSet {
  public:
   explicit WriteSet(const consensus::Decree& decree);

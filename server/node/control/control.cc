@@ -8,6 +8,7 @@
 #include "kv/base/histogram.h"
 #include "kv/base/mark.h"
 #include "rebalance/placement/founding.h"
+#include "server/node/group/stored_leases.h"
 #include "server/node/health/serving_check.h"
 #include "server/node/upgrade/old_restore_wait.h"
 
@@ -18,6 +19,7 @@ constexpr Duration kStopPoll = 10ms;
 constexpr Duration kStopFlushTimeout = 2s;  // beyond the grace, which a destructor does not give
 constexpr Duration kStopStallTimeout = 15s;
 constexpr Duration kFinalizeAtStartTimeout = 5s;
+constexpr Duration kMembershipCheckTimeout = 3s;
 
 // Longer election timeouts say that the network or the machines are slow.
 Duration PeerProbeTimeout(const NodeConfig& config) {
@@ -111,6 +113,8 @@ NodeFigures Control::Figures() {
   figures.backup = desk_.Backup();
   figures.clock_skew_ms = clocks_.Report().skew_ms[identity_.node];
   figures.memory_budget_bytes = node_->config.memory.total_bytes;
+  figures.cache_holders = node_->cache_usage.registrations;
+  figures.cache_holder_bytes = node_->cache_usage.bytes;
   if (node_->row_cache) figures.row_cache = node_->row_cache->Count();
   figures.read_snapshots = node_->read_snapshots.Figures(node_->control_executor().Now());
   for (const LocalShard& shard : node_->local_shards.all()) {
@@ -128,6 +132,10 @@ void Control::CheckReadiness(ReadinessScope scope, StrictReadiness::Done done) {
     return done(map ? CheckServing(*map, peers_)
                     : Error(Errc::kUnavailable, "this node is starting"));
   }
+  if (new_node_.is_new() && scope != ReadinessScope::kAllVoters) {
+    return new_node_.Check(std::move(done));
+  }
+  if (scope == ReadinessScope::kNewNode) return done({});
   const bool all_voters = scope == ReadinessScope::kAllVoters;
   (all_voters ? all_voters_ready_ : this_node_ready_).Check(std::move(done));
 }
@@ -147,6 +155,11 @@ void Control::OnBooted(Result<BootResult> boot) {
   if (!boot) return FinishStart(boot.error());
   if (Status allowed = founder_.Start(*boot); !allowed) return FinishStart(std::move(allowed));
   identity_ = boot->identity;
+  if (std::ranges::any_of(catalogs_.Working(), &Catalog::WasRemoved)) {
+    return FinishStart(RemovedNodeError(identity_.node));
+  }
+  new_node_.Start(boot->created && !identity_.founder &&
+                  identity_.node.value > identity_.founding->nodes.size());
   node_->node_id = identity_.node.value;
   node_->cluster_id = identity_.cluster.value;
   node_->created = boot->created;
@@ -173,8 +186,29 @@ void Control::Admit() {
   restores_.Activate();
   NameMissingDisks();
   search_.Start();
-  replicas_.OpenAll([this](Status refused) { FinishStart(std::move(refused)); },
-                    [this] { OnReplicasOpened(); });
+  RecordLeaseLength([this] {
+    replicas_.OpenAll([this](Status refused) { FinishStart(std::move(refused)); },
+                      [this] { OnReplicasOpened(); });
+  });
+}
+
+// A restart outwaits the leases of the run before it. So a longer lease is stored before the first
+// grant, and a shorter one only once the earlier leases are over.
+void Control::RecordLeaseLength(std::function<void()> done) {
+  const Duration lease = node_->config.consensus.lease;
+  const auto store = [lease](Catalog& catalog) { return StoreLeaseLength(catalog.disk(), lease); };
+  std::vector<Catalog*> shorter;
+  for (Catalog* catalog : catalogs_.Working()) {
+    const Duration stored = LoadLeaseLength(catalog->disk());
+    if (stored < lease) shorter.push_back(catalog);
+    if (stored <= lease) continue;
+    node_->RunAfter(stored, [this, catalog, store] {
+      if (!node_->stopping) catalogs_.Write(*catalog, store, [](const Status& /*stored*/) {});
+    });
+  }
+  catalogs_.WriteAll(shorter, store, [this, done = std::move(done)](const auto& /*outcomes*/) {
+    if (!node_->stopping) done();
+  });
 }
 
 // Its shards may have no majority without them, and whoever forgot a mount should not have to
@@ -219,6 +253,7 @@ void Control::ServeIfReady() {
   node_->serving = true;
   reporter_.Start();
   relief_.Start();
+  if (maps_.map()->Address(identity_.node) == nullptr) return FinishStartIfMember();
   const NodeConfig& config = node_->config;
   const auto is_old = [this](Worker&) -> std::size_t {
     return node_->format_level < node_->config.newest_format_level ? 1 : 0;
@@ -232,7 +267,27 @@ void Control::ServeIfReady() {
             [this](std::size_t) { FinishStart({}); });
 }
 
+// The map lacks this node if it was removed, or if an unsafe recovery has lost its record. Only the
+// placement leader can tell which.
+void Control::FinishStartIfMember() {
+  const auto unanswered = [this](Worker& worker) -> std::size_t {
+    return &worker == &node_->control_worker() && !reporter_.heard() && !node_->removed ? 1 : 0;
+  };
+  AwaitZero(unanswered, node_->control_executor().Now() + kMembershipCheckTimeout,
+            [this](std::size_t) {
+              FinishStart(node_->removed ? RemovedNodeError(identity_.node) : Status());
+            });
+}
+
+void Control::RecordRemoval(std::function<void()> done) {
+  node_->removed = true;
+  catalogs_.WriteAll(
+      catalogs_.Working(), [](Catalog& catalog) { return catalog.SaveRemoval(); },
+      [done = std::move(done)](const auto& /*outcomes*/) { done(); });
+}
+
 void Control::FinishStart(Status status) {
+  node_->started = true;
   std::function<void(Status)> ready = std::move(ready_);
   ready_ = nullptr;
   if (ready) ready(std::move(status));
@@ -357,7 +412,7 @@ void Control::RefuseClients(Duration grace, std::function<void()> done) {
 }
 
 void Control::HandOver(Duration grace, std::function<void()> done) {
-  if (node_->serving && node_->has_peers) reporter_.AnnounceStop();
+  if (node_->serving && node_->has_peers && !node_->removed) reporter_.AnnounceStop();
   node_->stopping = true;
   node_->follower_reads = false;
   node_->serving = false;

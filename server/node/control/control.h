@@ -9,6 +9,7 @@
 #include "server/node/clock/clock_monitor.h"
 #include "server/node/control/control_dispatcher.h"
 #include "server/node/control/log_relief.h"
+#include "server/node/control/reporting/new_node_readiness.h"
 #include "server/node/control/reporting/reporter.h"
 #include "server/node/control/reporting/strict_readiness.h"
 #include "server/node/control/startup/boot.h"
@@ -30,6 +31,7 @@ class Control {
   void HandOver(Duration grace, std::function<void()> done);
   void Stop(Duration grace, std::function<void()> done);
   void OnClaimed(ClusterId by);
+  void RecordRemoval(std::function<void()> done);
   NodeFigures Figures();
   void CheckReadiness(ReadinessScope scope, StrictReadiness::Done done);
   BackupMonitor& backups() { return backups_; }
@@ -37,9 +39,11 @@ class Control {
  private:
   void OnBooted(Result<BootResult> boot);
   void Admit();
+  void RecordLeaseLength(std::function<void()> done);
   void NameMissingDisks() const;
   void OnReplicasOpened();
   void ServeIfReady();
+  void FinishStartIfMember();
   void FinishStart(Status status);
   void OnJoinTimeout();
   rebalance::PlacementChange FirstDecree();
@@ -77,6 +81,7 @@ class Control {
   ClusterSearch search_{*node_, maps_, link_};
   StrictReadiness all_voters_ready_{*node_, maps_, link_, ReadinessScope::kAllVoters};
   StrictReadiness this_node_ready_{*node_, maps_, link_, ReadinessScope::kThisNode};
+  NewNodeReadiness new_node_{*node_, catalogs_, maps_, link_};
   PeerMonitor peers_;
   ClockMonitor clocks_;
   Reporter reporter_;

@@ -67,6 +67,15 @@ MemberChange::Progress MemberChange::Finish(consensus::Replica& replica, Errc co
   return Progress::kFinished;
 }
 
+bool MemberChange::ends_leases() const {
+  return EndsEpoch(request_) || request_.kind == ChangeKind::kTransferLeader;
+}
+
+void MemberChange::Postpone(Instant now) {
+  deadline_ = now + Patience(request_);
+  transaction_deadline_ = std::max(transaction_deadline_, deadline_);
+}
+
 void MemberChange::Abandon(const RpcResponse& answer) { reply_(answer); }
 
 // True when the effect of the change is chosen, by whichever leader.

@@ -34,6 +34,10 @@ class MemberChange {
   // X5: a Split waits while the applied state has an intent or a fence. Call before each Step.
   void SetTransactionsOpen(bool open) { transactions_open_ = open; }
   bool splits() const { return request_.kind == ChangeKind::kSplit; }
+  // A transfer, Seal or Split.
+  bool ends_leases() const;
+  // The change has not begun yet, so its time starts again.
+  void Postpone(Instant now);
   bool holds_writes() const { return holding_; }
   // When to look again without an event; once proposed, only events end it.
   Instant deadline() const { return proposed_ ? kNever : deadline_; }
@@ -60,7 +64,7 @@ class MemberChange {
   bool waits_for_transactions_ = false;
   bool transfer_asked_ = false;
   std::optional<Slot> target_needs_;  // before a transfer may stop the writes
-  Slot last_chosen_;  // while this replica led
+  Slot last_chosen_;                  // while this replica led
   bool stepped_down_ = false;
   std::optional<Instant> first_wait_;  // of a write, during the transfer
   std::optional<Instant> given_up_;    // when this replica took writes again

@@ -46,6 +46,12 @@ void MembershipChanger::Start(ChangeMembers&& change, RpcReply&& reply) {
 
 bool MembershipChanger::Step() {
   if (!change_ || warming_) return false;
+  // The replica would wait for them too, but it would hold all writes meanwhile.
+  if (change_->ends_leases() && !service_.EndClientLeases()) {
+    SOMETIMES(change_waits_for_caching_clients);
+    change_->Postpone(context_.Now());
+    return false;
+  }
   if (service_.HasWaitingWrites()) change_->OnWriteWaits(context_.Now());
   if (change_->splits() && !DECREE_BUG(SPLIT_IGNORES_INTENTS)) {
     change_->SetTransactionsOpen(service_.HasOpenTransactions());

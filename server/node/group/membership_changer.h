@@ -26,6 +26,7 @@ class MembershipChanger {
 
   // A client reads or writes this key.
   void OnRequest(std::string_view key) { warmer_.OnRequest(key); }
+  bool ends_leases() const { return change_ && !warming_ && change_->ends_leases(); }
   bool splitting() const { return change_ && change_->splits(); }
 
   void Start(ChangeMembers&& change, RpcReply&& reply);

@@ -193,7 +193,12 @@ void ReplicaHost::Tick(const Requests& requests) {
     CarryOutAll();
     if (!closed()) service_.OnTick();
   }
-  if (requests.hand_over) HandOver();
+  // The transfer would wait for caching clients too, but it would hold all writes meanwhile.
+  hands_over_ = (hands_over_ || requests.hand_over) && !closed() && context_.is_leader();
+  if (hands_over_ && service_.EndClientLeases()) {
+    hands_over_ = false;
+    HandOver();
+  }
 }
 
 // No writes are taken during a leadership transfer, so a new one starts only after the previous one

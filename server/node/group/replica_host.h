@@ -145,6 +145,7 @@ class ReplicaHost final : public HostLoop,
   const std::unique_ptr<consensus::Replica> replica_;
   ReplicaContext context_;
   Phase phase_ = Phase::kIdle;
+  bool hands_over_ = false;  // once no client holds a lease
   bool marked_ = false;
   bool state_changed_ = false;  // applied slot or leadership, since ScheduleDeadlines
   Requests requests_;

@@ -52,6 +52,8 @@ class ReplicaService {
 
   // ---- what a change of members and a digest depend on ----
   virtual bool HasWaitingWrites() const = 0;
+  // Asks caching clients to release their leases. True: none is left.
+  virtual bool EndClientLeases() { return true; }
   virtual bool HasOpenTransactions() { return false; }  // a backup's fence counts as one
   virtual bool HasTransactionOlderThan(Duration /*age*/) const { return false; }
   // While the result is held, no compaction drops a row that a view taken now would show.

@@ -6,6 +6,7 @@
 #include "server/node/group/log_replay.h"
 #include "server/node/group/shard_options.h"
 #include "server/node/group/sole_voter.h"
+#include "server/node/group/stored_leases.h"
 
 namespace decree::node {
 
@@ -36,7 +37,9 @@ Result<RecoveredReplica> RecoverReplica(HostEnv& env, store::Disk& disk, Replica
   log.watermark = WatermarkWithSoleVotes(key.replica, log);
   Slot last_vote;
   for (const consensus::Vote& vote : log.votes) last_vote = std::max(last_vote, vote.slot);
-  const consensus::Options options = OptionsOfShard(key.shard, env.config().consensus);
+  consensus::Options options = OptionsOfShard(key.shard, env.config().consensus);
+  options.has_granted_alone = HasLeaseMarker(disk) && !DECREE_BUG(SOLE_VOTER_FORGETS_CACHES);
+  if (!DECREE_BUG(SHORTER_LEASE_FORGETS_LONGER)) options.earlier_lease = LoadLeaseLength(disk);
   auto replica = std::make_unique<consensus::Replica>(
       key.replica, std::move(log), options, env.executor().RandomWord(), env.executor().Now());
   // P9: corrupt is not absent. Rows that end below what the log let go of, or from which the log

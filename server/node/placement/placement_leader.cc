@@ -58,6 +58,7 @@ void PlacementLeader::Schedule() {
   const Instant now = Now();
   if (!running_ || !port_->state() || reconciler_.updates_map()) return;
   if (monitor_.TakeChanged()) scheduler_.OnViewChanged();
+  if (monitor_.AwaitsEphemeralMark(*port_->state())) return;
   if (!AllHeard() || !scheduler_.IsDue(*port_->state(), now)) return;
   rebalance::ClusterView view = View();
   monitor_.SmoothLoads(view, now);
@@ -81,7 +82,7 @@ rebalance::ClusterView PlacementLeader::View() const {
 
 std::string PlacementLeader::DrainObstacle(const std::set<NodeId>& nodes) const {
   std::string problem = port_->state()->DrainProblem(nodes);
-  if (!problem.empty()) return problem;
+  if (!problem.empty() || port_->state()->AreEphemeral(nodes)) return problem;
   rebalance::ClusterView view = View();
   view.also_draining = nodes;
   return rebalance::DrainObstacle(view);

@@ -83,7 +83,8 @@ WireReport ToWire(const ReportChanges& changes, FormatLevel level) {
   report.next->limits = changes.report.limits;
   vitals.node = changes.report.vitals;
   *vitals.next = {changes.report.health, {{changes.report.profile}}};
-  *vitals.next->next->next = {changes.report.warnings, {changes.report.backup}};
+  const bool ephemeral = changes.report.ephemeral && level >= kFormatLevel8;
+  *vitals.next->next->next = {changes.report.warnings, {{changes.report.backup, {ephemeral}}}};
   return report;
 }
 
@@ -99,7 +100,8 @@ ReportChanges FromWire(WireReport report) {
   node.profile = vitals.next->next->node;
   WarningSection& last = *vitals.next->next->next;
   node.warnings = std::move(last.warnings);
-  if (!DECREE_BUG(BACKUP_FLAG_DROPPED)) node.backup = *last.backup;
+  if (!DECREE_BUG(BACKUP_FLAG_DROPPED)) node.backup = last.next->backup;
+  node.ephemeral = *last.next->ephemeral;
   vitals.replicas.resize(node.replicas.size());
   report.replica_splits.resize(node.replicas.size());
   for (std::size_t i = 0; i < node.replicas.size(); ++i) {

@@ -34,7 +34,8 @@ KvShard::KvShard(HostEnv& env, ReplicaDriver& driver, RecoveredReplica recovered
       depth_(context().depth()),
       tombstones_(context(), host().rows()),
       prefetcher_(host(), kv, tombstones_),
-      writes_(host(), proposer(), kv, tombstones_),
+      cache_holders_(context().config().consensus.lease),
+      writes_(host(), proposer(), kv, tombstones_, cache_holders_),
       recovery_(context(), host().replica(), kv, writes_),
       locks_(context(), host(), host().replica(), kv, writes_, recovery_),
       rows_(context(), host().rows(), kv, tombstones_),
@@ -42,6 +43,7 @@ KvShard::KvShard(HostEnv& env, ReplicaDriver& driver, RecoveredReplica recovered
                 [this](ReadExecutor::Body body) { return rows_.ResponseOf(std::move(body)); }),
       publisher_(context(), host().replica(), host().rows(), kv, tombstones_, host().clock()),
       reads_(host(), kv, locks_, rows_, executor_, publisher_.state()),
+      caches_(host(), kv, cache_holders_, writes_, reads_),
       compactions_(context(), host(), host().rows(), kv, host().damage()),
       watches_(context(), host(), kv, host().leadership(), writes_, reads_),
       split_compactor_(context(), host(), host().replica(), host().rows(), kv),
@@ -89,6 +91,8 @@ bool KvShard::ShouldHandOver() {
 }
 
 void KvShard::Propose() {
+  caches_.Run();
+  if (context().closed()) return;
   const bool time_due = reads_.ResumeCurrent();
   const bool due = std::exchange(expiry_due_, false) || time_due || proposer().HasWaiting();
   if (due && !context().closed() && writes_.ProposeBatch()) {
@@ -100,11 +104,12 @@ void KvShard::Propose() {
     host().CarryOutAll();
   }
   pinner_.RunIfReady();
+  caches_.Flush();
 }
 
 Instant KvShard::deadline() const {
   return std::min({watches_.deadline(), compactions_.deadline(), recovery_.deadline(),
-                   locks_.deadline(), recounter_.deadline()});
+                   locks_.deadline(), recounter_.deadline(), caches_.deadline()});
 }
 
 Instant KvShard::Reschedule() { return std::min(deadline(), writes_.ScheduleExpiry()); }
@@ -114,7 +119,7 @@ Instant KvShard::Reschedule() { return std::min(deadline(), writes_.ScheduleExpi
 // Readers on other threads must see a write before its client gets the response.
 void KvShard::OnApplied(const AppliedRun& run, Instant started, Instant ended) {
   prefetcher_.SearchExpiry();
-  publisher_.Publish();
+  if (!DECREE_BUG(ANSWERED_BEFORE_PUBLISHED)) publisher_.Publish();
   compactions_.OnApplied(ended);
   for (PendingWrite& conflict : proposer().OnApplied(run, started, ended)) {
     locks_.Retry(std::move(conflict));
@@ -134,6 +139,7 @@ void KvShard::OnRoleChanged() {
   if (!context().is_leader()) {
     const RpcResponse refusal = context().Refusal();
     if (proposer().OnNotLeader()) writes_.Refuse(refusal);
+    caches_.Reset();
     watches_.Refuse(refusal);
     locks_.Refuse(refusal);
     pinner_.Resume();
@@ -145,6 +151,7 @@ void KvShard::OnRoleChanged() {
 void KvShard::Close() {
   publisher_.Withdraw();
   recounter_.Close();
+  caches_.Reset();
   if (executor_.HasWaiting()) SOMETIMES(replica_closed_during_a_read);
   Refuse(ClosingAnswer(Errc::kUnavailable));
   proposer().FailProposed(ClosingAnswer(Errc::kOutcomeUnknown));

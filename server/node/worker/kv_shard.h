@@ -1,5 +1,6 @@
-// The key-value service of one replica. It owns the parts that serve reads, writes, locks, watches
-// and read snapshots and that clean up after a split, and passes the host's events on to them.
+// The key-value service of one replica. It owns the parts that serve reads, writes, locks, watches,
+// clients' caches and read snapshots and that clean up after a split. It passes the host's events
+// on to them.
 //
 // A request waits in exactly one part. It was admitted for the shard's range at that time, so when
 // a Split is applied, as when the replica closes, all that wait are refused at once. Only proposed
@@ -9,6 +10,7 @@
 #include <memory>
 
 #include "kv/state/state_machine.h"
+#include "server/node/cache/cache_service.h"
 #include "server/node/compaction/compaction_trigger.h"
 #include "server/node/read/read_executor.h"
 #include "server/node/read/read_publisher.h"
@@ -36,6 +38,7 @@ class KvShard final : public ShardReplica {
 
   Machine& machine() const { return kv_; }
   ReadQueue& reads() { return reads_; }
+  CacheService& caches() { return caches_; }
   WatchService& watches() { return watches_; }
   ViewPinner& pinner() { return pinner_; }
   TransactionRecovery& recovery() { return recovery_; }
@@ -71,6 +74,7 @@ class KvShard final : public ShardReplica {
   }
   void Close() override;
   bool HasWaitingWrites() const override { return proposer().HasWaiting(); }
+  bool EndClientLeases() override { return caches_.EndLeases(); }
   bool HasOpenTransactions() override;
   bool HasTransactionOlderThan(Duration age) const override;
   std::shared_ptr<const void> PinRows() const override { return split_compactor_.PinRows(); }
@@ -87,6 +91,7 @@ class KvShard final : public ShardReplica {
   // Each part refers only to members declared above it.
   TombstoneTracker tombstones_;
   Prefetcher prefetcher_;
+  CacheHolders cache_holders_;
   WritePipeline writes_;
   TransactionRecovery recovery_;
   LockQueue locks_;
@@ -94,6 +99,7 @@ class KvShard final : public ShardReplica {
   ReadExecutor executor_;
   ReadPublisher publisher_;
   ReadQueue reads_;
+  CacheService caches_;
   CompactionTrigger compactions_;
   WatchService watches_;
   SplitCompactor split_compactor_;

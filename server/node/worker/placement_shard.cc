@@ -32,7 +32,7 @@ void PlacementShard::Propose() {
     if (const auto offset = host().clock().NewOffset()) header.emplace().clock_offset_ms = offset;
     return header;
   };
-  if (!proposer().Propose(proposer().BatchLimit(), header_of)) return;
+  if (!proposer().Propose(proposer().BatchLimit(), host().clock().Time(), header_of)) return;
   host().CarryOutAll();
   if (proposer().HasWaiting()) host().Mark();
 }

@@ -63,6 +63,11 @@ Status CheckRequest(const ReadRequest& read, ShardId shard, const ShardMap* map,
   return limits ? CheckShard(read.key, shard, map, depth) : limits;
 }
 
+Status CheckRequest(const CacheFill& fill, ShardId shard, const ShardMap* map, Depth depth) {
+  const Status limits = CheckKey(fill.key);
+  return limits ? CheckShard(fill.key, shard, map, depth) : limits;
+}
+
 Status CheckRequest(const ReadManyRequest& read, ShardId shard, const ShardMap* map, Depth depth) {
   Status status = CheckLimits(read);
   for (const std::string& key : read.keys) {

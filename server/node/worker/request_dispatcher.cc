@@ -7,6 +7,7 @@
 #include "kv/api/limits.h"
 #include "kv/base/bug.h"
 #include "kv/base/mark.h"
+#include "server/node/cache/lease_renewal.h"
 #include "server/node/common/key_count.h"
 #include "server/node/worker/request_checks.h"
 
@@ -176,6 +177,12 @@ void RequestDispatcher::HandleWrite(RpcRequest&& request, WriteReply&& reply) {
   const Status check =
       CheckRequest(view, request.shard, worker_.router().map().get(), *request.depth);
   if (!Passes(check, reply.callback)) return;
+  // A step is exempt: its coordinator has seen the level, and may have locked keys elsewhere.
+  if (worker_.format_level() < kFormatLevel8 && ChangesKeys(view) &&
+      std::ranges::any_of(view.ops, SetsTtlIfNew<std::string_view>)) {
+    return reply.Send(Reject(Errc::kImpossible,
+                             "ttl_if_new needs format level 8; run `decree upgrade finalize`"));
+  }
   const bool crosses_shards = view.kind == CommandKind::kCrossShardBatch;
   const Duration timeout = TimeoutOf(request);
   if (IsBulk(view)) ReportOtherClients(reply.callback);
@@ -226,6 +233,12 @@ void RequestDispatcher::Handle(const RpcRequest& request, RpcReply&& reply) {
     HandleCompact(*body, reply);
   } else if constexpr (kMethod == Method::kSubscribe) {
     services_.subscriptions.Handle(*body, std::move(reply));
+  } else if constexpr (kMethod == Method::kPollCache) {
+    const std::shared_ptr<CacheService> caches = services_.caches.Find(request.shard);
+    if (!caches) return reply(Reject(Errc::kStaleMap, replicas_.WhyAbsent(request.shard)));
+    caches->Poll(*body, std::move(reply));
+  } else if constexpr (kMethod == Method::kRenewCache) {
+    RenewCacheLeases(worker_, services_.caches, *std::move(body), std::move(reply));
   } else if constexpr (kMethod == Method::kReadSnapshotStep) {
     if (request.shard != ShardId()) return reply(Reject(Errc::kInvalidArgument));
     services_.snapshot_steps.Handle(*body, std::move(reply));
@@ -273,6 +286,8 @@ void RequestDispatcher::HandleAtShard(ShardReplica& replica, const RpcRequest& r
   if (!shard) return reply(replica.context().Refusal());
   if constexpr (kMethod == Method::kRead) {
     shard->reads().Read(std::move(body), std::move(reply), TimeoutOf(request));
+  } else if constexpr (kMethod == Method::kFillCache) {
+    shard->caches().Fill(std::move(body), std::move(reply), TimeoutOf(request));
   } else if constexpr (kMethod == Method::kReadMany) {
     shard->reads().ReadMany(std::move(body), std::move(reply), TimeoutOf(request));
   } else if constexpr (kMethod == Method::kReadBatch) {

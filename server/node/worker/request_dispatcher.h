@@ -34,6 +34,7 @@ class RequestDispatcher {
     ReadSnapshotParticipant& snapshot_steps;
     ViewReader& views;
     ScanService& scans;
+    ShardTable<CacheService> caches;
   };
   RequestDispatcher(WorkerEnv& worker, ReplicaTable& replicas, WorkerListener& listener,
                     Services services)
@@ -41,7 +42,7 @@ class RequestDispatcher {
         worker_(worker),
         replicas_(replicas),
         listener_(listener),
-        services_(services),
+        services_(std::move(services)),
         metrics_(worker) {}
 
   // The request must be for a shard of this worker. `from` is 0 for a client.

@@ -96,7 +96,7 @@ Worker::Worker(NodeShared& node, Executor& executor, WorkerListener& listener)
           [&node](std::size_t index) -> MessageRouter& { return node.workers[index]->messages_; }),
       requests_(*this, replicas_, listener,
                 {admission_, coordinators_, transfers_, backups_, subscriptions_, read_snapshots_,
-                 snapshot_steps_, views_, scans_}),
+                 snapshot_steps_, views_, scans_, TableOfParts(node, &KvShard::caches)}),
       courier_(std::make_unique<NodeCourier>(*this)),
       router_(std::make_unique<Router>(executor, *courier_)) {}
 

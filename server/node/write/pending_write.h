@@ -71,6 +71,7 @@ struct PendingWrite {
   WriteReply reply;
   std::size_t touched_bytes = 0;  // of the values that it writes again or checks, roughly
   std::vector<std::shared_ptr<store::TrackedRange>> ranges;  // if it has waited for them
+  std::shared_ptr<const void> uncached;  // after a wait for revocations: nobody caches its keys
 };
 
 // As a client asks for it. The other commands only complete or support such writes.

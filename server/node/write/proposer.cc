@@ -70,7 +70,8 @@ std::size_t Proposer::BatchLimit() const {
                     WriteQueue::kMaxBatchCommands);
 }
 
-std::optional<std::size_t> Proposer::Propose(std::size_t limit, const HeaderOf& header_of) {
+std::optional<std::size_t> Proposer::Propose(std::size_t limit, WallMs time_ms,
+                                             const HeaderOf& header_of) {
   DECREE_CHECK(replica_.ReadyLeader() && HasFreeSlot());
   const Instant now = context_.Now();
   if (const Instant next = throttle_.NextAt(now); next > now) {
@@ -78,7 +79,6 @@ std::optional<std::size_t> Proposer::Propose(std::size_t limit, const HeaderOf& 
     throttle_timer_.Set(context_.env().executor(), next, context_.Guard([this] { host_.Mark(); }));
     return std::nullopt;
   }
-  const WallMs time_ms = clock_.Time();
   const auto [commands, bytes] = queue_.NextBatch(limit);
   std::string encoded = BeginPayload(header_of(commands, time_ms), time_ms, commands, bytes);
   for (std::size_t i = 0; i < commands; ++i) encoded.append(queue_.At(i).bytes());

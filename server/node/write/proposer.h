@@ -37,8 +37,9 @@ class Proposer {
   // The header of a batch of so many commands, at this replicated time.
   using HeaderOf = std::function<std::optional<PayloadHeader>(std::size_t, WallMs)>;
   // Needs IsReady and HasFreeSlot. Proposes up to `limit` waiting writes, and returns how many.
-  // None: no batch was proposed, and the host is marked when one can be.
-  std::optional<std::size_t> Propose(std::size_t limit, const HeaderOf& header_of);
+  // None: no batch was proposed, and the host is marked when one can be. `time_ms` is the latest
+  // reading of the host's clock.
+  std::optional<std::size_t> Propose(std::size_t limit, WallMs time_ms, const HeaderOf& header_of);
 
   // ---- answering ----
   // Answers the writes in the slots of `run`, which was applied between the two instants. Returns

@@ -34,14 +34,15 @@ std::size_t TouchedBytes(const CommandView& command, const store::KvMachine& mac
 }  // namespace
 
 WritePipeline::WritePipeline(ReplicaHost& host, Proposer& proposer, store::KvMachine& kv,
-                             TombstoneTracker& tombstones)
+                             TombstoneTracker& tombstones, CacheHolders& cache_holders)
     : host_(host),
       context_(host.context()),
       proposer_(proposer),
       kv_(kv),
+      cache_holders_(cache_holders),
       ranges_(context_, kv, tombstones,
               [this](PendingWrite&& write) {
-                if (!RefusesPrepare(write)) proposer_.Push(std::move(write));
+                if (!RefusesPrepare(write)) Push(std::move(write));
               }),
       hints_(context_, host.rows(), kv, ranges_, [&host] { host.Mark(); }),
       purges_(context_.env().purge_budget()),
@@ -61,7 +62,44 @@ void WritePipeline::Write(PendingWrite&& write) {
     write.command = EncodedCommand(command);
   }
   write.touched_bytes = TouchedBytes(*write.command, kv_);
-  proposer_.Push(std::move(write));
+  Push(std::move(write));
+}
+
+// ProposeBatch checks again. Revoking here lets the other writes of the batch keep their hints.
+void WritePipeline::Push(PendingWrite&& write) {
+  if (revocations_.Revoke(*write.command)) return proposer_.Push(std::move(write));
+  revocations_.Add(std::move(write));
+  host_.Mark();
+}
+
+void WritePipeline::ResumeRevoked() {
+  for (PendingWrite& write : revocations_.TakeUnblocked()) {
+    if (context_.closed()) {
+      write.reply.Send(ClosingAnswer(Errc::kUnavailable));
+    } else if (proposer_.CheckLeader(write) && !RefusesPrepare(write)) {
+      proposer_.Push(std::move(write));
+    }
+  }
+}
+
+// Every command passes here on its way into the log. A client may have cached a key while its write
+// was queued. False: some commands have left the queue, and wait for revocations.
+bool WritePipeline::RevokeKeysOfBatch(std::size_t commands) {
+  if (cache_holders_.empty() || DECREE_BUG(QUEUED_WRITE_REVOKES_NOTHING)) return true;
+  std::vector<PendingWrite> blocked;
+  for (std::size_t i = 0; i + blocked.size() < commands;) {
+    if (revocations_.Revoke(*proposer_.queue().At(i))) {
+      ++i;
+    } else {
+      blocked.push_back(proposer_.queue().Take(i));
+    }
+  }
+  if (blocked.empty()) return true;
+  SOMETIMES(key_cached_while_its_write_was_queued);
+  hints_.Clear();
+  host_.Mark();
+  for (PendingWrite& write : blocked) revocations_.Add(std::move(write));
+  return false;
 }
 
 void WritePipeline::SetHold(WriteHold hold) {
@@ -94,8 +132,15 @@ bool WritePipeline::ProposeBatch() {
   const bool for_writes = proposer_.HasWaiting();  // Collect may take them all out
   const std::size_t ready = std::min(hints_.Collect(proposer_.queue(), limit), limit);
   if ((ready == 0 && for_writes) || !proposer_.HasFreeSlot() || !HasMemoryForBatch()) return false;
+  if (!RevokeKeysOfBatch(ready)) return false;
+  const Instant now = context_.Now();
+  const WallMs time_ms = clock().Time();
+  if (!cache_holders_.PrepareTime(ClockBase(now, time_ms), clock().NewOffset().has_value(), now)) {
+    return false;
+  }
   const std::optional<std::size_t> proposed = proposer_.Propose(
-      ready, [this](std::size_t commands, WallMs time_ms) { return HeaderOf(commands, time_ms); });
+      ready, time_ms,
+      [this](std::size_t commands, WallMs time) { return HeaderOf(commands, time); });
   if (proposed) hints_.Pop(*proposed);
   return proposed.has_value();
 }
@@ -128,6 +173,7 @@ void WritePipeline::Refuse(const RpcResponse& answer) {
   hints_.Clear();
   proposer_.Refuse(answer);
   ranges_.Refuse(answer);
+  revocations_.Refuse(answer);
 }
 
 // After a refusal, the scheduler marks the host when memory is free.

@@ -1,5 +1,5 @@
 // What a key-value shard adds to its Proposer: the hints and the header of each batch, the wait for
-// memory, the expiry of keys, and the pause for a read snapshot.
+// memory and for clients' caches, the expiry of keys, and the pause for a read snapshot.
 #pragma once
 
 #include <cstdint>
@@ -9,6 +9,7 @@
 #include "server/node/context/purge_budget.h"
 #include "server/node/write/hint_collector.h"
 #include "server/node/write/proposer.h"
+#include "server/node/write/revocation_queue.h"
 #include "server/node/write/watch_clock.h"
 
 namespace decree::node {
@@ -19,7 +20,7 @@ enum class WriteHold : std::uint8_t { kNone, kPrepares, kAll };
 class WritePipeline {
  public:
   WritePipeline(ReplicaHost& host, Proposer& proposer, store::KvMachine& kv,
-                TombstoneTracker& tombstones);
+                TombstoneTracker& tombstones, CacheHolders& cache_holders);
   WritePipeline(const WritePipeline&) = delete;
   WritePipeline& operator=(const WritePipeline&) = delete;
 
@@ -29,7 +30,11 @@ class WritePipeline {
   bool ProposeBatch();
   // Answers the writes that were not proposed.
   void Refuse(const RpcResponse& answer);
-  bool HasWaiting() const { return proposer_.HasWaiting() || ranges_.HasWaiting(); }
+  bool HasWaiting() const {
+    return proposer_.HasWaiting() || ranges_.HasWaiting() || revocations_.HasWaiting();
+  }
+  // Call it when CacheHolders has unblocked a key.
+  void ResumeRevoked();
   bool CheckStall();  // as in Proposer
   std::uint64_t operations() const { return proposer_.operations(); }
 
@@ -48,6 +53,8 @@ class WritePipeline {
 
  private:
   bool RefusesPrepare(const PendingWrite& write) const;
+  void Push(PendingWrite&& write);
+  bool RevokeKeysOfBatch(std::size_t commands);
   PayloadHeader HeaderOf(std::size_t commands, WallMs time_ms);
   bool HasMemoryForBatch();
   WallMs IdleBatchTime() const;  // after which an idle leader proposes an empty batch; 0: never
@@ -57,6 +64,8 @@ class WritePipeline {
   Proposer& proposer_;
   store::KvMachine& kv_;
 
+  CacheHolders& cache_holders_;
+  RevocationQueue revocations_{context_, cache_holders_};
   RangeReader ranges_;
   HintCollector hints_;
   PurgePacer purges_;

@@ -30,7 +30,7 @@ def verify(life, rng):
 
 
 def draw_readers(planner):
-    kinds = ("count", "count", *READERS)
+    kinds = ("count", "count", "cached", *READERS)
     return {"kinds": tuple(planner.rng.choices(kinds, k=planner.rng.randint(1, 3)))}
 
 

@@ -1,9 +1,11 @@
 """Threads that read and check the store while the steps change it."""
 import contextlib
+import itertools
 import random
 import threading
 import time
 
+from cached_reader import CachedReader, Unanswered
 from harness import Failure
 from stress_lib import checks
 from stress_lib.data import FAMILIES, key_of
@@ -33,9 +35,24 @@ def _check(store, _history, _rng):
     checks.check_replicas(store)
 
 
+def _cached(store, history, rng):
+    """A short-lived program, which reads a few keys often. Failed gets say nothing."""
+    known = [key for key, value in itertools.islice(history.model.values.items(), 5000)
+             if len(value) < 4096]
+    keys = [*rng.sample(known, min(len(known), 12)),
+            *(key_of(family, rng.randrange(50)) for family in (*FAMILIES, "counter/"))]
+    with CachedReader(store, list(store.members), "&timeout=1s") as reader, \
+            contextlib.suppress(Unanswered):
+        for _ in range(60):
+            found, models, when = history.observe(lambda: {
+                key: value for key in keys if (value := reader.get(key)) is not None})
+            checks.expect_rows("cached gets", found, [model.only(keys) for model in models], when)
+            time.sleep(0.02)
+
+
 # name: (one read, the pause after it in seconds)
 READERS = {"count": (_count, 0.002), "scan": (_scan, 0.02), "get": (_get, 0.02),
-           "export": (_export, 0.3), "check": (_check, 0.1)}
+           "export": (_export, 0.3), "check": (_check, 0.1), "cached": (_cached, 0)}
 
 
 class Readers:

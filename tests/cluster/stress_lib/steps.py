@@ -41,6 +41,7 @@ STEPS = {
                           writes.prefix_delete),
     "ttl_puts": Step("ttl", Kind.WRITE, 3, writes.draw_ttl_puts, writes.ttl_puts),
     "touches": Step("ttl", Kind.WRITE, 1.5, writes.draw_touches, writes.touches),
+    "rate_limits": Step("ttl", Kind.WRITE, 1, _no_arguments, writes.rate_limits),
     "transactions": Step("transactions", Kind.WRITE, 3, writes.draw_transactions,
                          writes.transactions),
     "prefix_restore": Step("prefix_restores", Kind.WRITE, 3, locations.draw_prefix_restore,

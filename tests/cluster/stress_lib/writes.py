@@ -6,7 +6,7 @@ from harness import expect
 from load import kv
 from stress_lib import data
 from stress_lib.checks import expect_rows
-from stress_lib.model import Expiry
+from stress_lib.model import Expiry, Model
 
 TTLS_S = (1, 2, 4, 3600)
 _MAX_BATCH_BYTES = 2 * data.MIB
@@ -114,6 +114,18 @@ def touches(life, _rng, keys, ttl_s):
                            for key in values], most)
         if expiry:
             expiry.acknowledge()
+
+
+def rate_limits(life, rng):
+    """Only the first add of each counter gives it a TTL."""
+    keys = [data.key_of("counter/", number) for number in rng.sample(range(4, 50), 5)]
+    before, expiry = life.model, Expiry(3600)
+    after = before.put({key: "1" for key in keys if key not in before.values}, expiry)
+    sums = {key: str(int(before.values[key]) + 1) for key in keys if key in before.values}
+    with life.history.writing(Model({**after.values, **sums}, after.expiries)):
+        _batch(life, [op("add", key, delta=1, ttl_if_new="1h" if key not in sums else "1s")
+                      for key in keys])
+        expiry.acknowledge()
 
 
 def draw_transactions(planner):

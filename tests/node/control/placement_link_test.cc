@@ -17,6 +17,7 @@ class PlacementLinkTest : public ::testing::Test {
     other_.Start();
     EXPECT_TRUE(world_.RunUntilReady());
     EXPECT_EQ(world_.Admin(other_, "PATCH", "settings", R"({"rebalance":"off"})").status, 200u);
+    world_.clock().RunFor(30s);  // until the new node has found itself ready
     leader_.asked.clear();
   }
   std::ptrdiff_t TimesAsked() const {

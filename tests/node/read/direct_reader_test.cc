@@ -34,6 +34,24 @@ TEST(DirectReaderTest, TheLeaderAnswersAndNobodyElse) {
   EXPECT_EQ(leader.local_shard(HostCluster::kShard)->direct_reads(), 2u);
 }
 
+// A client may pass its answer on to another thread at once.
+TEST(DirectReaderTest, AWriteIsPublishedBeforeItIsAnswered) {
+  for (const std::uint32_t voters : {1U, 3U}) {
+    HostCluster cluster(voters);
+    cluster.OpenVoters(voters);
+    const std::string key = HostCluster::OwnKey("a");
+    ASSERT_EQ(Verdict(cluster.Put(key, "old")).code, Errc::kOk);
+    KvShard& leader = *cluster.AwaitLeader();
+    HostNode& node = cluster.NodeOf(leader);
+    ASSERT_EQ(ReadAt(node, "a"), "old");
+    std::optional<std::string> seen;
+    leader.Write(Command{.key = key, .value = "new"},
+                 RpcReply([&](const RpcResponse&) { seen = ReadAt(node, "a"); }));
+    ASSERT_TRUE(cluster.executor().RunUntil([&] { return seen.has_value(); }));
+    EXPECT_EQ(seen, "new") << voters << " voters";
+  }
+}
+
 TEST(DirectReaderTest, AReplicaWithoutPeersNeedsNoLease) {
   HostCluster cluster(1);
   cluster.OpenVoters(1);

@@ -7,21 +7,27 @@
 
 namespace decree::sim {
 
-void LocalReadChecker::OnLeases(ReplicaKey key, const consensus::Replica& replica, Nanos own_until,
-                                Nanos read_until) {
+void LocalReadChecker::OnReadLease(ReplicaKey key, const consensus::Replica& replica,
+                                   Nanos read_until) {
   Shard& shard = shards_[key.shard];
   const auto fail = [&](ReplicaId id, const char* what) {
     world_.Fail("replica " + ToString(ReplicaKey{key.shard, id}) + " breaks INV-23: " + what);
   };
-  Nanos& leader_until = shard.leader_leases[replica.promised()];
-  leader_until = std::max(leader_until, own_until);
-  if (read_until > leader_until) fail(key.replica, "its read lease outlasts the leader's lease");
-  shard.chosen = std::max(shard.chosen, replica.chosen());
-  shard.holders[key.replica] = {read_until, replica.received()};
-  for (const auto& [id, holder] : shard.holders) {
-    if (holder.until > world_.now() && holder.received < shard.chosen)
-      fail(id, "it holds a read lease and lacks a chosen slot");
+  if (replica.role() == consensus::Role::kLeader) {
+    shard.leads = std::max(shard.leads, replica.promised());
   }
+  shard.chosen = std::max(shard.chosen, replica.chosen());
+  shard.holders[key.replica] = {replica.promised(), read_until, replica.received()};
+  for (const auto& [id, holder] : shard.holders) {
+    if (holder.until <= world_.now()) continue;
+    if (holder.received < shard.chosen) fail(id, "it holds a read lease and lacks a chosen slot");
+    if (holder.ballot < shard.leads) fail(id, "it holds a read lease, and a later ballot leads");
+  }
+}
+
+void LocalReadChecker::Announce(const std::vector<std::string>& keys) const {
+  if (keys.empty()) return;
+  for (const auto& [name, listener] : listeners) listener(keys);
 }
 
 void LocalReadChecker::OnChosen(ShardId id, const consensus::ChosenDecree& chosen) {
@@ -36,7 +42,7 @@ void LocalReadChecker::OnChosen(ShardId id, const consensus::ChosenDecree& chose
       if (access.writes) shard.unapplied.emplace(chosen.slot, keys.emplace_back(access.key));
     });
   }
-  if (on_change && !keys.empty()) on_change(keys);
+  Announce(keys);
 }
 
 void LocalReadChecker::OnApplied(ShardId id, const node::AppliedRun& run,
@@ -56,7 +62,7 @@ void LocalReadChecker::OnApplied(ShardId id, const node::AppliedRun& run,
   while (!shard.expiries.empty() && shard.expiries.begin()->first <= shard.time_ms) {
     written.push_back(shard.expiries.extract(shard.expiries.begin()).mapped());
   }
-  if (on_change && !written.empty()) on_change(written);
+  Announce(written);
 }
 
 void LocalReadChecker::CheckGet(const std::string& key, std::uint64_t version) {

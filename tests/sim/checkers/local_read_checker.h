@@ -19,9 +19,8 @@ class LocalReadChecker {
  public:
   LocalReadChecker(World& world, const ShardRanges& ranges) : world_(world), ranges_(ranges) {}
 
-  // Both ends are in the world's time, and 0 if the replica has no such lease.
-  void OnLeases(ReplicaKey key, const consensus::Replica& replica, Nanos own_until,
-                Nanos read_until);
+  // `read_until` is in the world's time, and 0 if the replica has no read lease.
+  void OnReadLease(ReplicaKey key, const consensus::Replica& replica, Nanos read_until);
   void OnChosen(ShardId shard, const consensus::ChosenDecree& chosen);
   // `written` has the keys that no replica had changed before this run.
   void OnApplied(ShardId shard, const node::AppliedRun& run, std::vector<std::string> written);
@@ -29,11 +28,15 @@ class LocalReadChecker {
   void CheckGet(const std::string& key, std::uint64_t version);  // 0: it was absent
   void CheckPage(const txn::ScanRange& covered, const std::vector<ScanRow>& rows);
 
-  // Is told of keys that have just been written, locked or expired. It must act in its own event.
-  std::function<void(const std::vector<std::string>&)> on_change;
+  // By name. They are told of keys that have just been written, locked or expired, and must act in
+  // events of their own.
+  std::map<std::string, std::function<void(const std::vector<std::string>&)>> listeners;
 
  private:
+  void Announce(const std::vector<std::string>& keys) const;
+
   struct Holder {
+    consensus::Ballot ballot;
     Nanos until = 0;
     Slot received;
   };
@@ -44,7 +47,7 @@ class LocalReadChecker {
     txn::LockTable locks;
     std::multimap<Slot, std::string> unapplied;  // the keys that chosen slots write
     std::multimap<WallMs, std::string> expiries;
-    std::map<consensus::Ballot, Nanos> leader_leases;
+    consensus::Ballot leads;  // the latest that has had a leader
     std::map<ReplicaId, Holder> holders;
   };
 

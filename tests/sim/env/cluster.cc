@@ -35,6 +35,8 @@ Machine& Cluster::Add(MachineId expected) {
   machine.config.replicas = options_.replicas;
   if (!options_.zones.empty()) machine.config.zone = options_.zones[size() % options_.zones.size()];
   machine.config.all_shards = size() + 1 == options_.all_shards;
+  machine.config.ephemeral =
+      options_.first_ephemeral != 0 && size() + 1 >= options_.first_ephemeral;
   machine.config.consensus = options_.consensus;
   machine.mixed_leases = options_.mixed_leases;
   machine.old_release = options_.old_release;

@@ -27,6 +27,7 @@ struct ClusterOptions {
   std::uint32_t replicas = 3;
   std::string zones;  // a letter for each machine, repeated as needed; empty: none
   MachineId all_shards = 0;  // the machine with that option; 0: none
+  MachineId first_ephemeral = 0;  // it and all later ones have that option; 0: none
   std::size_t workers = 1;
   std::size_t disks = 1;
   Storage storage = Storage::kMemory;
@@ -53,6 +54,7 @@ struct ClusterOptions {
   // With a value, the cluster finalizes by itself after so long, and no operator does.
   std::optional<Duration> finalize_after = {};
   double old_release = 0;                         // as in MachineOptions
+  bool caching_clients = false;  // a server's clock may then freeze, but not jump ahead
 };
 
 struct ClusterFacts {

@@ -23,8 +23,7 @@ void MachineWatch::Stepped(ReplicaKey key, const consensus::Replica& replica,
   const std::optional<Instant> until = replica.LeaseUntil();
   checker_.Lease(key, replica, until ? std::optional(clock_.WorldTime(*until)) : std::nullopt);
   const std::optional<Instant> lent = replica.ReadLeaseUntil();
-  checker_.local_reads().OnLeases(key, replica, until ? clock_.WorldTime(*until) : 0,
-                                  lent ? clock_.WorldTime(*lent) : 0);
+  checker_.local_reads().OnReadLease(key, replica, lent ? clock_.WorldTime(*lent) : 0);
 }
 
 // F2: a node never meets what its release could not read.

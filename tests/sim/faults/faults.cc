@@ -104,7 +104,8 @@ bool Faults::InjectClock(const PlannedFault& fault, Random& random) {
       return true;
     case Fault::kSuspend:
       if (!machine.up()) return false;
-      random.Chance(0.5) ? machine.JumpAhead(fault.outage) : machine.Freeze(fault.outage);
+      random.Chance(0.5) && !cluster_.options().caching_clients ? machine.JumpAhead(fault.outage)
+                                                                : machine.Freeze(fault.outage);
       return true;
     case Fault::kDrift: {
       const std::int64_t most = cluster_.options().max_drift_ppm;

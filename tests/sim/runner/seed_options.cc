@@ -275,6 +275,20 @@ ClusterOptions WithSplits(ClusterOptions options, const RunOptions& run) {
   return options;
 }
 
+// In half of the seeds the outside clients cache. Some caches, and some leaders, have little room.
+std::uint64_t DrawCacheBytes(std::uint64_t seed) {
+  Random random(seed ^ 0x6e656172);
+  if (random.Chance(0.5)) return 0;
+  return random.Chance(0.3) ? random.Between(2'000, 40'000) : 1'000'000;
+}
+
+ClusterOptions WithCachingClients(ClusterOptions options, std::uint64_t seed) {
+  Random random(seed ^ 0x686f6c64657273);
+  options.caching_clients = DrawCacheBytes(seed) != 0;
+  if (random.Chance(0.2)) options.memory.cache_holder_bytes = random.Between(2'000, 12'000);
+  return options;
+}
+
 }  // namespace
 
 std::size_t DrawWatchers(std::uint64_t seed) {
@@ -291,6 +305,7 @@ LoadOptions LoadOf(Random& random, std::uint64_t seed, bool splits) {
   load = WithRangesAndLocks(WithTransactions(WithManyReads(load, seed), seed), seed);
   if (splits) load.transactions.backups *= 2;
   load.bulk = seed % 2 == 1;
+  load.cache_bytes = DrawCacheBytes(seed);
   return load;
 }
 
@@ -301,7 +316,7 @@ ClusterOptions OptionsOf(Random& random, const RunOptions& run) {
   options = WithDiskReads(WithAnswers(std::move(options), run.seed), run.seed);
   options = WithUpgrade(WithAnnouncements(std::move(options), run.seed), run.seed);
   options = WithSmallCaches(WithMixedLeases(std::move(options), run.seed), run.seed);
-  return WithSplits(std::move(options), run);
+  return WithSplits(WithCachingClients(std::move(options), run.seed), run);
 }
 
 }  // namespace decree::sim

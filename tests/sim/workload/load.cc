@@ -5,38 +5,11 @@
 
 #include "kv/api/shard_map.h"
 #include "kv/routing/key_scan.h"
-#include "kv/routing/send_window.h"
 
 namespace decree::sim {
 namespace {
 
 constexpr std::uint64_t kPairs = 3;
-
-// Calls nodes by address: those of the shard map once there is one, before that the nodes it was
-// told.
-class SimCourier : public Courier {
- public:
-  SimCourier(Cluster& cluster, SimExecutor& executor, SimTransport& transport)
-      : cluster_(cluster), executor_(executor), transport_(transport) {}
-
-  void Watch(const Router& caller) { caller_ = &caller; }
-
-  void Call(NodeId node, RpcRequest request, RpcReply reply) override {
-    std::string address;
-    if (!node) {
-      address = AddressOf(1 + static_cast<MachineId>(executor_.RandomWord() % cluster_.size()));
-    } else if (const auto map = caller_->map()) {
-      if (const NodeAddress* found = map->Address(node)) address = found->rpc;
-    }
-    transport_.CallAddress(executor_, address, std::move(request), std::move(reply));
-  }
-
- private:
-  Cluster& cluster_;
-  SimExecutor& executor_;
-  SimTransport& transport_;
-  const Router* caller_ = nullptr;
-};
 
 bool ReadsAPage(OperationKind kind) {
   return kind == OperationKind::kScan || kind == OperationKind::kScanRange ||
@@ -76,37 +49,6 @@ void MakePage(const std::vector<std::string>& keys, OperationResult& result) {
 
 }  // namespace
 
-// A machine of clients, without a node on it.
-class Load::Outside {
- public:
-  Outside(Cluster& cluster, MachineId machine)
-      : life_(std::make_shared<Life>(Life{machine, 1, true, 0})),
-        executor_(cluster.world(), life_, clock_, Hops{}),
-        transport_(cluster.world(), cluster.network(), life_),
-        courier_(cluster, executor_, transport_),
-        caller_(std::make_unique<Router>(
-            executor_, courier_,
-            CallerOptions{.max_window = SendWindow::kMost, .hedge_first_contact = true})) {
-    courier_.Watch(*caller_);
-  }
-  ~Outside() { life_->alive = false; }
-
-  const std::shared_ptr<Life>& life() const { return life_; }
-  void Start(const Operation& operation, OperationCallback done) {
-    executor_.Post([caller = caller_.get(), operation, done = std::move(done)] {
-      caller->Start(operation, done);
-    });
-  }
-
- private:
-  const Clock clock_;
-  const std::shared_ptr<Life> life_;
-  SimExecutor executor_;
-  SimTransport transport_;
-  SimCourier courier_;
-  std::unique_ptr<Router> caller_;
-};
-
 Load::Load(Cluster& cluster, History& history, LoadOptions options)
     : cluster_(cluster),
       world_(cluster.world()),
@@ -119,7 +61,7 @@ Load::Load(Cluster& cluster, History& history, LoadOptions options)
       requests_(cluster, history, AnyOutside(), options.timeout) {
   const auto outside = [this] {
     const auto machine = static_cast<MachineId>(kFirstOutsider + outsides_.size());
-    outsides_.push_back(std::make_unique<Outside>(cluster_, machine));
+    outsides_.push_back(std::make_unique<Outside>(cluster_, machine, options_.cache_bytes));
     return outsides_.back().get();
   };
   for (std::size_t i = 0; i < options_.outside_clients; ++i) {
@@ -134,6 +76,10 @@ Load::Load(Cluster& cluster, History& history, LoadOptions options)
   }
   for (std::size_t i = 0; i < options_.ttl_clients; ++i) {
     Add("ttl" + std::to_string(i + 1), nullptr).ttl = true;
+  }
+  for (std::size_t i = 0; i < 2 && options_.cache_bytes != 0; ++i) {
+    cached_readers_.Add(static_cast<MachineId>(kFirstOutsider + outsides_.size() + i),
+                        options_.cache_bytes);
   }
 }
 
@@ -160,6 +106,7 @@ void Load::Start() {
   for (const auto& client : clients_) NextTurn(*client);
   transactions_.Start();
   if (options_.local_readers) readers_.Start();
+  cached_readers_.Start();
   if (options_.ranges || options_.locks) ScheduleRangesAndLocks();
 }
 
@@ -176,12 +123,14 @@ void Load::Stop() {
   on_ = false;
   transactions_.Stop();
   readers_.Stop();
+  cached_readers_.Stop();
 }
 
 void Load::BeSilentUntil(Nanos when) {
   silent_until_ = when;
   transactions_.BeSilentUntil(when);
   readers_.BeSilentUntil(when);
+  cached_readers_.BeSilentUntil(when);
 }
 
 bool Load::Idle() const {

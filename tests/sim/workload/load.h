@@ -12,10 +12,12 @@
 #include "tests/sim/checkers/batch_judge.h"
 #include "tests/sim/checkers/ttl_judge.h"
 #include "tests/sim/env/cluster.h"
+#include "tests/sim/workload/cached_readers.h"
 #include "tests/sim/workload/history.h"
 #include "tests/sim/workload/keyed_writes.h"
 #include "tests/sim/workload/local_readers.h"
 #include "tests/sim/workload/lock_load.h"
+#include "tests/sim/workload/outside.h"
 #include "tests/sim/workload/range_load.h"
 #include "tests/sim/workload/transaction_load.h"
 
@@ -45,6 +47,7 @@ struct LoadOptions {
   bool ranges = false;  // RangeLoad
   bool locks = false;   // LockLoad
   bool local_readers = false;
+  std::uint64_t cache_bytes = 0;  // of the outside clients, and of two CachedReaders
   bool bulk = false;  // unconditional puts are marked as those of an import
 };
 
@@ -67,11 +70,10 @@ class Load {
   std::uint64_t repeats_judged() const { return keyed_writes_.judged(); }
   TransactionLoad& transactions() { return transactions_; }
   const RangeJudge& range_judge() const { return ranges_.judge(); }
+  std::uint64_t hits_judged() const { return cached_readers_.judged(); }
   std::uint64_t locks_judged() const { return locks_.judged(); }
 
  private:
-  class Outside;
-
   struct Client {
     std::string name;
     Outside* outside = nullptr;  // null: through a node's door
@@ -123,6 +125,7 @@ class Load {
   RangeLoad ranges_{requests_};
   LockLoad locks_{requests_};
   LocalReaders readers_{cluster_};
+  CachedReaders cached_readers_{cluster_};
   std::vector<std::unique_ptr<Outside>> outsides_;
   std::vector<std::unique_ptr<Client>> clients_;
 };

@@ -7,7 +7,7 @@ namespace decree::sim {
 
 void LocalReaders::Start() {
   on_ = true;
-  checker().on_change = [this](const std::vector<std::string>& keys) {
+  checker().listeners["nodes"] = [this](const std::vector<std::string>& keys) {
     last_changed_ = keys.back();
     world_.After(world_.random().Chance(0.5) ? 0 : world_.Between(0, 2 * kMillis), [this, keys] {
       for (const MachineId id : Active()) Probe(id, keys);
@@ -17,7 +17,7 @@ void LocalReaders::Start() {
 }
 
 void LocalReaders::Stop() {
-  if (std::exchange(on_, false)) checker().on_change = nullptr;
+  if (std::exchange(on_, false)) checker().listeners.erase("nodes");
 }
 
 std::vector<MachineId> LocalReaders::Active() {

@@ -213,7 +213,10 @@ void PlacementService::AcceptReport(NodeReport report, FormatLevel used, const R
   desk_.OnReport(std::move(report), used);
   answer.silent = desk_.Suspects();
   const rebalance::NodeRecord* known = state->Node(reporter);
-  answer.removed = known && known->state == rebalance::NodeState::kRemoved;
+  // Unless a recovery has lost its record, an unknown node was ephemeral and has been forgotten.
+  answer.removed = known ? known->state == rebalance::NodeState::kRemoved
+                         : !state->recovered() && state->bootstrapped() &&
+                               reporter < state->nodes().rbegin()->first;
   answer.move_rate_bytes_per_s = state->settings().move_rate_bytes_per_s;
   *answer.follower_reads = used >= kOldestLevel && state->settings().follower_reads &&
                            !desk_.IsUnhealthy(reporter) &&

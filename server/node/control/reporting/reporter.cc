@@ -61,6 +61,7 @@ void Reporter::Collect(Instant due) {
   collection->report.profile = Profile();
   collection->report.warnings = warnings_.Check(*node_);
   collection->report.backup = {!node_->config.backup.location.empty(), node_->awaits_restore};
+  collection->report.ephemeral = node_->config.ephemeral;
   collection->report.split = {static_cast<std::uint32_t>(node_->workers.size())};
   for (const store::Disk* disk : node_->disks) {
     const store::DiskSpace space = disk->space();
@@ -250,12 +251,10 @@ void Reporter::Publish(const ClusterSpace& space) {
 
 // Its copies live on elsewhere, and nobody counts on what it would still take.
 void Reporter::OnRemoved() {
-  if (node_->stopping || std::exchange(removed_, true) || !node_->config.on_removed) return;
+  if (node_->stopping || !node_->config.on_removed || node_->removed.exchange(true)) return;
   node_->serving = false;
-  node_->config.on_removed("node " + ToString(node_->node()) +
-                               " was removed from its cluster; to join as a new node, start it "
-                               "with an empty data directory",
-                           /*before_start=*/!heard_);
+  if (node_->departing || !node_->started) return;  // Leave or Open reports it
+  node_->config.on_removed(RemovedNodeError(node_->node()).detail(), /*before_start=*/!heard_);
 }
 
 }  // namespace decree::node

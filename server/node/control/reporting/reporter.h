@@ -47,6 +47,7 @@ class Reporter {
   void Stop() { scope_.Cancel(); }
   // Tells the placement leader that the silence which follows is no fault.
   void AnnounceStop();
+  bool heard() const { return heard_; }
   bool announces() const { return announces_; }
   const NodeFigures& figures() const { return figures_; }
 
@@ -60,7 +61,7 @@ class Reporter {
   void Publish(const ClusterSpace& space);
   void OnRemoved();
   NodeFigures Sum(const NodeReport& report) const;
-  NodeLatencies MeasureLatencies();  // after figures_ were set
+  NodeLatencies MeasureLatencies();                                   // after figures_ were set
   rebalance::NodeVitals MeasureVitals(const Collection& collection);  // likewise
   void AddHealth(Collection& collection);                             // after MeasureVitals
   rebalance::NodeProfile Profile();
@@ -79,7 +80,7 @@ class Reporter {
   std::vector<ReplicaReport> replicas_;  // of all workers, in key order
   std::optional<ReportEncoder> encoder_;
   ClusterSpace cluster_space_;  // as the workers were last told
-  HostTimes times_;  // of all workers since the start
+  HostTimes times_;             // of all workers since the start
   NodeFigures figures_;
   std::map<Incarnation, SlowDiskDetector> slow_disks_;
   VitalsMeter vitals_;
@@ -88,8 +89,7 @@ class Reporter {
   CpuLimit cpu_limit_;
   std::set<Incarnation> warned_disks_;
   unsigned unanswered_ = 0;  // reports in a row
-  bool heard_ = false;  // a placement leader has answered, and knew this node for a member
-  bool removed_ = false;
+  bool heard_ = false;       // a placement leader has answered, and knew this node for a member
   bool announces_ = false;
 };
 

@@ -28,13 +28,16 @@ struct ClusterDemands {
   std::optional<std::string> unusable_voter;                   // in one of this node's groups
 };
 
-std::optional<ClusterDemands> ParseDemands(const RpcResponse& response, NodeId self) {
+std::optional<ClusterDemands> ParseDemands(const RpcResponse& response, NodeId self,
+                                           ReadinessScope scope) {
   const Result<AdminResponse> admin = DecodeResponse<Method::kAdmin>(response);
   if (response.code != Errc::kOk || !admin || admin->status != 200) return std::nullopt;
   boost::system::error_code error;
   const boost::json::value cluster = boost::json::parse(admin->body, error);
   const auto* replicas = cluster.find_pointer("/replicas", error);
-  const auto* nodes = cluster.find_pointer("/nodes_total", error);
+  // A node that has died without replicas must not keep a new one waiting.
+  const auto* nodes =
+      cluster.find_pointer(scope == ReadinessScope::kNewNode ? "/nodes_up" : "/nodes_total", error);
   if (!replicas || !nodes || !replicas->is_int64() || !nodes->is_int64()) return std::nullopt;
   const std::int64_t copies = std::min(replicas->get_int64(), nodes->get_int64());
   ClusterDemands demands{
@@ -80,7 +83,7 @@ class StrictReadiness::Round : public std::enable_shared_from_this<Round> {
   };
 
   void OnCluster(const RpcResponse& response) {
-    const std::optional<ClusterDemands> demands = ParseDemands(response, node_->node());
+    const auto demands = ParseDemands(response, node_->node(), owner_->scope_);
     if (!demands) return Fail("no response from the placement group leader");
     const std::shared_ptr<const ShardMap> map = owner_->maps_.map();
     AddShard(*map, kPlacementShard, std::min(demands->voters, demands->placement_voters));
@@ -94,8 +97,8 @@ class StrictReadiness::Round : public std::enable_shared_from_this<Round> {
   void AddShard(const ShardMap& map, ShardId id, std::size_t wanted_voters) {
     Shard shard;
     std::size_t voters = 0;
-    bool ours = false;
-    const bool all_voters = owner_->scope_ == ReadinessScope::kAllVoters;
+    bool ours = owner_->scope_ == ReadinessScope::kNewNode;
+    const bool all_voters = owner_->scope_ != ReadinessScope::kThisNode;
     for (const ReplicaPlace& place : map.Find(id)->replicas) {
       const NodeAddress* address = map.Address(place.node);
       const bool here = place.node == node_->node();

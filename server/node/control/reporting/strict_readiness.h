@@ -1,6 +1,8 @@
 // Answers GET /readyz?strict=true: whether this node has caught up and its shards have all their
-// voters. For ?caught_up=true, a quorum of them is enough. It asks the replicas directly, because
-// reports to the placement leader lag, and uses only calls that every release answers. Worker 0.
+// voters. For ?caught_up=true, a quorum of them is enough. A new node needs all voters of all
+// shards, so that a rollout halts until the node before it is replaced. It asks the replicas
+// directly, because reports to the placement leader lag, and uses only calls that every release
+// answers. Worker 0.
 #pragma once
 
 #include <cstddef>

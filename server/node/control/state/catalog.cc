@@ -14,6 +14,8 @@ constexpr const char* kMapKey = "map";
 constexpr const char* kTokensKey = "tokens";
 constexpr const char* kHistoryKey = "history";
 constexpr const char* kClaimKey = "claim";
+constexpr const char* kRemovedKey = "removed";
+constexpr const char* kNewNodeKey = "new_node";
 constexpr const char* kShellPrefix = "replica/";
 
 std::string ShellKey(ReplicaKey key) { return kShellPrefix + ToString(key); }
@@ -48,6 +50,22 @@ Result<std::optional<ClusterId>> Catalog::LoadClaim() {
 }
 
 Status Catalog::SaveClaim(ClusterId by) { return disk_->PutMeta(kClaimKey, Encode(by)); }
+
+bool Catalog::WasRemoved() {
+  const auto removed = LoadFact<bool>(*disk_, kRemovedKey);
+  return removed && removed->has_value();
+}
+
+Status Catalog::SaveRemoval() { return disk_->PutMeta(kRemovedKey, Encode(true)); }
+
+bool Catalog::IsNewNode() {
+  const auto is_new = LoadFact<bool>(*disk_, kNewNodeKey);
+  return is_new && is_new->has_value();
+}
+
+Status Catalog::SaveNewNode(bool is_new) {
+  return is_new ? disk_->PutMeta(kNewNodeKey, Encode(true)) : disk_->DeleteMeta(kNewNodeKey);
+}
 
 Status Catalog::DropClaim() { return disk_->DeleteMeta(kClaimKey); }
 

@@ -71,6 +71,13 @@ class Catalog {
   Status SaveClaim(ClusterId by);
   Status DropClaim();
 
+  // The node has left its cluster, so this directory holds nothing and must not start again.
+  bool WasRemoved();
+  Status SaveRemoval();
+  // The node has joined, and has not been ready since.
+  bool IsNewNode();
+  Status SaveNewNode(bool is_new);
+
   // Empty if none was saved.
   Result<DiskHistory> LoadHistory();
   Status SaveHistory(const DiskHistory& history);

@@ -26,9 +26,13 @@ class ControlContext : public NodeShared {
     }
   }
 
+  std::atomic<bool> departing{false};  // it has asked for its own removal, which is then no fault
+  std::atomic<bool> removed{false};
+
   // ---- on the control executor only ----
   FormatLevel directory_level = kOldestLevel;  // which peers must support; at least format_level
   bool created = false;                        // the disks held no identity before this start
+  bool started = false;                        // the start has reported its outcome
   void RunAfter(Duration delay, Task task) const {
     control_executor_->RunAt(control_executor_->Now() + delay, std::move(task));
   }
@@ -45,6 +49,12 @@ class ControlContext : public NodeShared {
  private:
   Executor* control_executor_;
 };
+
+inline Error RemovedNodeError(NodeId node) {
+  return {Errc::kImpossible, "node " + ToString(node) +
+                                 " was removed from its cluster; to join as a new node, start it "
+                                 "with an empty data directory"};
+}
 
 inline RpcResponse Success(std::string body, NodeId served_by = {}) {
   return {Errc::kOk, {}, {}, served_by, {}, 0, std::move(body)};
