@@ -23,6 +23,7 @@ decree_malloc(decree-bench-load)
 decree_program(decree-bench-lock SOURCES lock/main.cc DEPS decree_client)
 decree_program(decree-bench-range SOURCES range/main.cc DEPS decree_client)
 decree_program(decree-bench-reads SOURCES reads/main.cc DEPS decree_node)
+decree_program(decree-bench-cache COLD cache/main.cc DEPS decree_cli decree_node)
 # The baseline of large.py's row "floor". It has the allocator of decreed.
 decree_program(decree-bench-floor SOURCES floor/main.cc floor/floor_store.cc
   DEPS decree_base ${DECREE_ROCKSDB})

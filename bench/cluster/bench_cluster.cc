@@ -31,9 +31,9 @@ BenchCluster::BenchCluster(Context& context, const BenchArgs& args,
     sync_us_ = MeasureSync(local_->directory());
     daemon_ = DaemonConfig(local_->nodes().front().command, local_->directory() + "/print-config");
   }
-  auto options = local_ ? ClientOptions{local_->Endpoints()} : OrThrow(context.ConnectOptions());
-  options.timeout = timeout;
-  db_ = OrThrow(ConnectCounting(options, counts_));
+  options_ = local_ ? ClientOptions{local_->Endpoints()} : OrThrow(context.ConnectOptions());
+  options_.timeout = timeout;
+  db_ = OrThrow(ConnectCounting(options_, counts_));
   if (local_) AwaitIdle({"moves", "transfers"});
 }
 

@@ -52,6 +52,7 @@ class BenchCluster {
                const CpuGroups* cpu = nullptr, std::size_t first_group = 0);
 
   Client& db() { return *db_; }
+  const ClientOptions& ConnectOptions() const { return options_; }  // those of db()
   DemoCluster* local() { return local_ ? &*local_ : nullptr; }
   RequestCounts* counts() { return counts_.get(); }
   // The start of a report: the benchmark's name, the version, the machine and the daemon's options.
@@ -85,6 +86,7 @@ class BenchCluster {
   const std::size_t first_group_;
   std::optional<DemoCluster> local_;
   std::shared_ptr<RequestCounts> counts_ = std::make_shared<RequestCounts>();
+  ClientOptions options_;
   std::optional<Client> db_;
   double sync_us_ = 0;
   json::object daemon_;

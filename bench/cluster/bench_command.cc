@@ -1,4 +1,5 @@
 // bench put|get|ycsb|txn|rebalance|move|report
+#include "bench/cluster/bench_cache.h"
 #include "bench/cluster/bench_move.h"
 #include "bench/cluster/bench_serve.h"
 #include "bench/cluster/load/bench_judge.h"
@@ -124,6 +125,14 @@ void AddServeOptions(CLI::App* command, ServeBenchArgs& args) {
       ->capture_default_str();
 }
 
+int RunServeBench(Context& context, const CLI::App& command, const ServeBenchArgs& args) {
+  if (!args.cache) return RunAndReport(context, args);
+  CacheBenchArgs cached{args};
+  if (command.count("--in-flight") == 0) cached.in_flight = {1, 2};
+  if (command.count("--keys") == 0) cached.keys = 10'000;
+  return RunAndReport(context, cached);
+}
+
 // Endpoints that were named are those of a running cluster.
 CLI::App* AddServeBench(CLI::App& app, CLI::App* bench, Context& context,
                         const std::shared_ptr<ServeBenchArgs>& args, const std::string& about) {
@@ -132,9 +141,9 @@ CLI::App* AddServeBench(CLI::App& app, CLI::App* bench, Context& context,
                       "\nUses the cluster given by --endpoints or DECREE_ENDPOINTS, or else starts "
                       "a local cluster. Writes keys under bench/.");
   AddServeOptions(command, *args);
-  command->callback([&context, args, endpoints = app.get_option("--endpoints")] {
+  command->callback([&context, args, command, endpoints = app.get_option("--endpoints")] {
     args->running = endpoints->count() != 0;
-    context.run = [args](Context& c) { return RunAndReport(c, *args); };
+    context.run = [args, command](Context& c) { return RunServeBench(c, *command, *args); };
   });
   return command;
 }
@@ -144,8 +153,14 @@ void AddServeBenches(CLI::App& app, CLI::App* bench, Context& context) {
     auto args = std::make_shared<ServeBenchArgs>();
     args->name = name;
     args->workloads = {name};
-    AddServeBench(app, bench, context, args,
-                  "Measure " + name + " throughput and latency on random keys.");
+    CLI::App* const command = AddServeBench(
+        app, bench, context, args, "Measure " + name + " throughput and latency on random keys.");
+    if (name != "get") continue;
+    command
+        ->add_flag("--cache", args->cache,
+                   "Compare blocking gets with and without the client's cache. --in-flight then "
+                   "counts threads, by default 1 and 2, and --keys is 10000 by default.")
+        ->excludes("--rate", "--protocol");
   }
   auto args = std::make_shared<ServeBenchArgs>();
   args->name = "ycsb";

@@ -19,6 +19,7 @@ struct ServeBenchArgs : BenchArgs {
   double seconds = 5;
   double warm_up = 1;
   std::uint32_t runs = 1;
+  bool cache = false;  // see bench_cache.h
 };
 
 BenchResult RunBench(Context& context, const ServeBenchArgs& args);

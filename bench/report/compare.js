@@ -56,8 +56,8 @@ const FIGURES = {
 const servedFigures = (report) => report.results.flatMap((one) => {
   const group = workloadOf(one);
   return [[group, 'operations/s', one.ops_per_s.median],
-          ...latencies(group, {p50_ms: one.p50_ms.median, p99_ms: one.p99_ms.median,
-                               p999_ms: one.p999_ms.median})];
+          ...latencies(group, {p50_ms: one.p50_ms?.median, p99_ms: one.p99_ms?.median,
+                               p999_ms: one.p999_ms?.median})];
 });
 
 // Rows for table(): `cells` makes them of a figure's values, each at the place of its run.

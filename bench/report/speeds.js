@@ -17,6 +17,20 @@ const workloadOf = ({workload, in_flight: inFlight, rate}) =>
   `${WORKLOADS[workload] ?? workload}, `
   + (inFlight ? `${count(inFlight)} in flight` : `${count(rate)}/s`);
 
+const SERVE_FIGURES = {
+  columns: ['p50', 'p99', 'p99.9', 'failed', 'server CPU/operation', 'disk bytes/byte put'],
+  cells: (one) => [
+    ms(one.p50_ms.median), ms(one.p99_ms.median), ms(one.p999_ms.median), count(one.failed.most),
+    one.server_cpu_us_per_op ? `${short(one.server_cpu_us_per_op.median)} µs` : '–',
+    one.disk_bytes_per_byte_put ? short(one.disk_bytes_per_byte_put.median) : '–'],
+};
+const CACHE_FIGURES = {
+  columns: ['p50', 'p99', 'hits', 'vs uncached'],
+  cells: (one) => [
+    `${short(one.p50_us.median)} µs`, `${short(one.p99_us.median)} µs`,
+    `${short(one.hit_percent.median)}%`, times(one.rate_to_uncached?.median)],
+};
+
 function servePage(report) {
   const {results, settings, cluster} = report;
   const best = results.reduce((a, b) => (b.ops_per_s.median > a.ops_per_s.median ? b : a));
@@ -24,11 +38,8 @@ function servePage(report) {
   document.title = `Decree: ${report.benchmark}`;
   const throughput = ({median: middle, least, most: highest}) =>
     bar(middle, most, count(middle), least, highest);
-  const rows = results.map((one) => [
-    workloadOf(one), throughput(one.ops_per_s),
-    ms(one.p50_ms.median), ms(one.p99_ms.median), ms(one.p999_ms.median), count(one.failed.most),
-    one.server_cpu_us_per_op ? `${short(one.server_cpu_us_per_op.median)} µs` : '–',
-    one.disk_bytes_per_byte_put ? short(one.disk_bytes_per_byte_put.median) : '–']);
+  const {columns, cells} = settings.cache_bytes ? CACHE_FIGURES : SERVE_FIGURES;
+  const rows = results.map((one) => [workloadOf(one), throughput(one.ops_per_s), ...cells(one)]);
   return [
     make('h1', {}, `${count(best.ops_per_s.median)} operations per second: ${workloadOf(best)}`),
     make('p', {class: 'lead'},
@@ -37,9 +48,7 @@ function servePage(report) {
          + `${plural(settings.runs, 'run')} of ${settings.seconds} s each.`
          + (settings.protocol === 'http' ? ' Requests use HTTP.' : '')
          + (settings.runs > 1 ? ' Medians; the thin line shows the range.' : '')),
-    section('Throughput and latency', table(
-      ['', 'operations/s', 'p50', 'p99', 'p99.9', 'failed', 'server CPU/operation',
-       'disk bytes/byte put'], rows)),
+    section('Throughput and latency', table(['', 'operations/s', ...columns], rows)),
   ];
 }
 

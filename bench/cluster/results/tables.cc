@@ -44,18 +44,28 @@ json::array MembersOf(const json::value& report, const std::vector<const char*>&
 }
 
 void PrintServed(Context& context, const json::value& report) {
-  std::vector<ReportColumn> columns{{"WORKLOAD", "/workload"},      {"IN FLIGHT", "/in_flight"},
-                                    {"OPS/S", "/ops_per_s/median"}, {"MIN", "/ops_per_s/least"},
-                                    {"MAX", "/ops_per_s/most"},     {"P50 MS", "/p50_ms/median", 2},
-                                    {"P99 MS", "/p99_ms/median", 2}};
-  if (At(report, "bank").is_null()) {
-    columns.insert(columns.end(), {{"P99.9 MS", "/p999_ms/median", 2},
+  std::vector<ReportColumn> columns{{"WORKLOAD", "/workload"},
+                                    {"IN FLIGHT", "/in_flight"},
+                                    {"OPS/S", "/ops_per_s/median"},
+                                    {"MIN", "/ops_per_s/least"},
+                                    {"MAX", "/ops_per_s/most"}};
+  if (At(report, "benchmark") == "get --cache") {
+    columns.insert(columns.end(), {{"P50 US", "/p50_us/median", 2},
+                                   {"P99 US", "/p99_us/median", 2},
+                                   {"HITS %", "/hit_percent/median", 1},
+                                   {"X UNCACHED", "/rate_to_uncached/median"}});
+  } else if (At(report, "bank").is_null()) {
+    columns.insert(columns.end(), {{"P50 MS", "/p50_ms/median", 2},
+                                   {"P99 MS", "/p99_ms/median", 2},
+                                   {"P99.9 MS", "/p999_ms/median", 2},
                                    {"FAILED", "/failed/most"},
                                    {"SERVER US/OP", "/server_cpu_us_per_op/median", 1},
                                    {"CLIENT US/OP", "/load_cpu_us_per_op/median", 1},
                                    {"WRITE AMP", "/disk_bytes_per_byte_put/median", 1}});
   } else {
-    columns.insert(columns.end(), {{"FAILED", "/failed/most"},
+    columns.insert(columns.end(), {{"P50 MS", "/p50_ms/median", 2},
+                                   {"P99 MS", "/p99_ms/median", 2},
+                                   {"FAILED", "/failed/most"},
                                    {"LEAST SERVED", "/least_served/least"},
                                    {"RATE/PUT", "/rate_to_puts/median", 2},
                                    {"P50/PUT", "/p50_to_puts/median", 2}});
