@@ -21,7 +21,7 @@ foreach(source use_client.cc async_client.cc leader_lock.cc work_queue.cc seats.
 endforeach()
 if(DECREE_EXAMPLES_NODE AND TARGET decree::node)
   foreach(source embed_node.cc three_nodes.cc auto_shards.cc bank_transfer.cc
-      cluster_member.cc)
+      cluster_member.cc session_service.cc)
     cmake_path(GET source STEM example)
     add_executable(${example} ${source})
     target_link_libraries(${example} PRIVATE decree::node)

@@ -137,3 +137,16 @@ def test_a_job_that_another_worker_finished_is_left_alone(cluster):
         with interrupting(node, moment, lambda: apply(node, *other)) as racing:
             said = run([racing], "work_queue.py", "work")
         expect(not said and jobs(node, "done") == number * ["other"], f"{moment}: {said}")
+
+
+def test_a_session_lasts_until_its_logout(cluster):
+    nodes = [cluster.first(2)]
+    [token] = run(nodes, "sessions.py", "login", "ada")
+    expect(run(nodes, "sessions.py", "user", token) == ["ada"], "the session exists")
+    run(nodes, "sessions.py", "logout", token)
+    expect(run(nodes, "sessions.py", "user", token) == ["please log in"], "it has ended")
+
+
+def test_a_rate_limit_counts_simultaneous_requests(cluster):
+    said = run_together([cluster.first(2)], [("rate_limit.py", "ada")] * 5)
+    expect(sorted(said) == [["allowed"]] * 3 + [["try again later"]] * 2, f"{said}")
