@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <csignal>
+#include <cstdio>
 #include <fstream>
 #include <functional>
 #include <iostream>
@@ -70,12 +71,19 @@ double PutMicros(const Client& db, const std::string& key) {
   return Seconds(Clock::now() - start).count() * 1e6;
 }
 
-// Reads each client's key every 100 ms, which keeps its lease.
-std::jthread KeepReading(const std::vector<Client>& clients, std::vector<std::string> keys) {
-  return std::jthread([&clients, keys = std::move(keys)](const std::stop_token& stop) {
+// Reads each client's keys every 100 ms, which keeps its leases. Returns once those reads are hits.
+// Blocking gets would take so long to wake all clients that the first ones would be idle again.
+std::jthread KeepReading(const std::vector<Client>& clients, const std::vector<std::string>& keys) {
+  for (int pass = 0; pass < 3; ++pass) {
+    for (const auto& [db, key] : std::views::cartesian_product(clients, keys)) {
+      db.AsyncGet(key, [](const Result<Value>& /*read*/) {});
+    }
+    std::this_thread::sleep_for(200ms);
+  }
+  return std::jthread([&clients, &keys](const std::stop_token& stop) {
     for (; !stop.stop_requested(); std::this_thread::sleep_for(100ms)) {
-      for (const Client& db : clients) {
-        for (const std::string& key : keys) OrThrow(db.Get(key));
+      for (const auto& [db, key] : std::views::cartesian_product(clients, keys)) {
+        OrThrow(db.Get(key));
       }
     }
   });
@@ -143,6 +151,14 @@ class CacheBench {
     for (const std::size_t held : {4, 64}) {
       const std::vector<std::string> keys = RecordKeys(held);
       for (const Client& db : crowd) OrThrow(WarmCache(db, keys));
+      {
+        const std::jthread readers = KeepReading(crowd, keys);
+        const CacheStatistics before = crowd.front().CacheStats();
+        ReportCpu(std::format("100 clients that read {} keys", held), 5s);
+        const CacheStatistics after = crowd.front().CacheStats();
+        std::println("  one of them had {} hits and {} misses", after.hits - before.hits,
+                     after.misses - before.misses);
+      }
       const Measure beside_crowd = [&] {
         const std::jthread readers = KeepReading(crowd, keys);
         return rate();
@@ -152,7 +168,7 @@ class CacheBench {
         return rate();
       };
       Compare(std::format("puts/s beside 100 clients that cache {} other keys", held), beside_crowd,
-              alone, 7);
+              alone, 15);
     }
   }
 
@@ -194,15 +210,9 @@ class CacheBench {
   }
 
   void Idle() {
-    std::vector<pid_t> servers;
-    for (const DemoNode& node : cluster_->nodes()) servers.push_back(node.process.pid());
-    const auto report = [&](const char* name) {
+    const auto report = [this](const char* name) {
       std::this_thread::sleep_for(20s);  // polls end, and shards fall asleep
-      const double ours = CpuUsOf({getpid()});
-      const double theirs = CpuUsOf(servers);
-      std::this_thread::sleep_for(10s);
-      std::println("{}: CPU ms/s of the clients {:.1f}, of the servers {:.1f}", name,
-                   (CpuUsOf({getpid()}) - ours) / 1e4, (CpuUsOf(servers) - theirs) / 1e4);
+      ReportCpu(name, 10s);
     };
     report("no client");
     const std::vector<Client> clients = CachedClients(1000, std::uint64_t{1} << 20);
@@ -211,6 +221,16 @@ class CacheBench {
   }
 
  private:
+  void ReportCpu(const std::string& name, std::chrono::milliseconds time) const {
+    std::vector<pid_t> servers;
+    for (const DemoNode& node : cluster_->nodes()) servers.push_back(node.process.pid());
+    const double ours = CpuUsOf({getpid()});
+    const double theirs = CpuUsOf(servers);
+    std::this_thread::sleep_for(time);
+    const auto ms = static_cast<double>(time.count());
+    std::println("{}: CPU ms/s of the clients {:.1f}, of the servers {:.1f}", name,
+                 (CpuUsOf({getpid()}) - ours) / ms, (CpuUsOf(servers) - theirs) / ms);
+  }
   void AddServers(std::size_t count) {
     for (std::size_t i = 0; i < count; ++i) OrThrow(cluster_->AddNode());
     plain_ = Connect(cluster_->Endpoints(), 0);
@@ -274,6 +294,7 @@ void RunRows(const std::vector<std::string>& wanted) {
 
 int main(int argc, char** argv) {
   try {
+    std::setvbuf(stdout, nullptr, _IOLBF, 0);
     const std::vector<std::string> words(argv + 1, argv + argc);
     if (!words.empty() && words[0] == "--child") {
       decree::cli::RunChild(words.at(1), std::stoull(words.at(2)), words.at(3));

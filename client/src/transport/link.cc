@@ -14,6 +14,7 @@ namespace decree::client {
 namespace {
 
 constexpr Duration kSweepEvery = 20ms;
+constexpr Duration kLongestSweepPause = 1s;  // the timer does not count a suspend
 constexpr Duration kCheckTokenEvery = 1s;
 // A connection on which calls time out and nothing else is heard is taken for dead after this.
 constexpr Duration kGiveUpAfter = 2s;
@@ -275,12 +276,17 @@ void Link::Send(std::uint64_t id, Pending& pending) {
 
 // ---- failing ----
 
-// One timer for all calls: their deadlines are looked through while there are any.
+// One timer for all calls. A link with only long polls must not wake its thread all the time.
 void Link::Sweep() {
-  if (sweeping_ || pending_.empty()) return;
-  sweeping_ = true;
-  loop_.RunAt(loop_.Now() + kSweepEvery, [self = shared_from_this()] {
-    self->sweeping_ = false;
+  const Instant wanted = silent() ? Instant{} : next_late_;
+  if (pending_.empty() || (sweep_at_ != kNever && wanted >= sweep_at_)) return;
+  const Instant now = loop_.Now();
+  const Instant due = std::clamp(wanted, now + kSweepEvery, now + kLongestSweepPause);
+  if (due >= sweep_at_) return;
+  sweep_at_ = due;
+  loop_.RunAt(due, [self = shared_from_this(), due] {
+    if (self->sweep_at_ != due) return;  // an earlier timer has replaced this one
+    self->sweep_at_ = kNever;
     if (self->loop_.Now() >= self->next_late_) self->EndLate();
     self->EndSilence();
     self->Sweep();

@@ -129,7 +129,7 @@ class Link final : public FrameLink::Owner, public std::enable_shared_from_this<
   Instant silent_since_ = kNever;  // when a call timed out and nothing was heard since
   std::uint64_t next_id_ = 1;
   FlatMap<std::uint64_t, Pending> pending_;
-  bool sweeping_ = false;
+  Instant sweep_at_ = kNever;
   Instant next_late_ = kNever;  // no deadline is earlier
 };
 

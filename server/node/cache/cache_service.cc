@@ -125,8 +125,10 @@ void CacheService::Release(RegistrationId id, std::string_view tenant) {
 
 void CacheService::Renew(RegistrationId id, std::string_view tenant, GrantCallback done) {
   if (!holders_.Exists(id, tenant) || !holders_.MayGrant(id, context_.Now())) return done({});
-  arrived_.push_back({id, std::move(done), {}});
-  host_.Mark();
+  // The grant waits for a heartbeat anyway, so many clients can share one pass of the host.
+  const Instant due = context_.Now() + context_.config().consensus.heartbeat / 8;
+  arrived_.push_back({id, std::move(done), {.until = due}});
+  host_.WakeAt(due);
 }
 
 void CacheService::RequestLeases() {
@@ -242,7 +244,8 @@ void CacheService::Flush() {
 
 Instant CacheService::deadline() const {
   const Instant lease = requested_.empty() ? kNever : requested_.front().request.until;
-  return std::min({holders_.next_expiry(), next_sweep_, lease});
+  const Instant arrived = arrived_.empty() ? kNever : arrived_.front().request.until;
+  return std::min({holders_.next_expiry(), next_sweep_, lease, arrived});
 }
 
 void CacheService::Reset() {

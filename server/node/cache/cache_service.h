@@ -82,7 +82,7 @@ class CacheService {
 
   std::map<Slot, WriteSet> unapplied_;  // as far as fills have needed them
   FlatMap<RegistrationId, WaitingPoll> polls_;
-  std::vector<LeaseWaiter> arrived_;   // the replica is told in the next pass
+  std::vector<LeaseWaiter> arrived_;   // the replica is told by their `until`
   std::deque<LeaseWaiter> requested_;  // oldest first
   bool granted_ = false;               // since the replica was last told that all leases had ended
   bool has_marker_ = false;
