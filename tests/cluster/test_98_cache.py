@@ -3,7 +3,8 @@ import json
 import re
 import signal
 
-from cached_reader import CachedReader
+from cached_reader import CachedReader, Unanswered
+from credentials import with_tokens
 from harness import expect, wait_until
 from scenario import put
 
@@ -67,6 +68,28 @@ def test_a_single_node_is_killed_in_a_loop(cluster):
             node.start()
             put(node, "k", value.encode())
             expect(reader.get("k") == value, "a stale read")
+
+
+def test_a_token_caches_only_its_keys_and_only_until_it_is_revoked(cluster):
+    with_tokens(cluster)
+    cluster.cli_flags = ["--token-file", cluster.path("boss.token")]
+    token = cluster.path("tenant.token")
+    with open(token, "wb") as file:
+        file.write(succeed(cluster, "token", "add", "tenant", "--role", "read", "--prefix", "a/"))
+
+    def refusal(key):
+        try:
+            reader.get(key)
+        except Unanswered as error:
+            return str(error)
+        return None
+
+    with CachedReader(cluster, cluster.nodes, f"&token-file={token}") as reader:
+        wait_until("the token counts", lambda: not refusal("a/k"), 20)
+        cached(reader, "a/k")
+        expect([refusal("b/k") for _ in range(3)] == ["unauthorized"] * 3, refusal("b/k"))
+        succeed(cluster, "token", "drop", "tenant")
+        wait_until("the cache stops answering", lambda: refusal("a/k"), 20, 0.01)
 
 
 def test_the_benchmark_compares_with_uncached_gets(cluster):

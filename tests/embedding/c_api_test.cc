@@ -434,6 +434,27 @@ TEST_F(CApiTest, ATransactionReadsRangesAndItsOwnWrites) {
   EXPECT_NE(expires_at_ms_, 0);
 }
 
+TEST_F(CApiTest, ACounterGetsItsTtlOnceAndATransactionIncrementsAndTouches) {
+  const decree_write_options_t if_new{
+      .struct_size = sizeof if_new, .flags = DECREE_TTL_IF_NEW, .ttl_ms = 3'600'000};
+  ASSERT_EQ(Put("old", "1"), DECREE_OK);
+  batch_ = decree_batch_create();
+  decree_batch_add(batch_, "old", 3, 1, &if_new);
+  decree_batch_add(batch_, "new", 3, 1, &if_new);
+  ASSERT_EQ(decree_batch_execute(db_, batch_, nullptr, &results_, Out()), DECREE_OK) << Message();
+  EXPECT_EQ(Get("old"), "2");
+  EXPECT_EQ(expires_at_ms_, 0);
+  const auto function = [](decree_transaction_t* txn, void* /*context*/) {
+    decree_transaction_increment(txn, "new", 3, 5);
+    return decree_transaction_touch(txn, "old", 3, 3'600'000);
+  };
+  ASSERT_EQ(decree_transact(db_, function, nullptr, kCTimeoutMs, Out()), DECREE_OK) << Message();
+  for (const auto& [key, value] : {std::pair("old", "2"), std::pair("new", "6")}) {
+    EXPECT_EQ(Get(key), value);
+    EXPECT_NE(expires_at_ms_, 0);
+  }
+}
+
 TEST_F(CApiTest, AnErrorEndsATransactionAlthoughItsReadsHaveChanged) {
   const auto function = [](decree_transaction_t* txn, void* db) -> int {
     std::uint64_t keys = 0;
