@@ -353,8 +353,6 @@
       "a cached range lacks a key that was inserted after its last check")                        \
   BUG(PROPOSED_KEY_IS_CACHED, "cache", "server/node/cache/cache_service.cc",                      \
       "a key is cached although a change of it is in the log (C2)")                               \
-  BUG(PREPARED_KEY_IS_CACHED, "cache", "server/node/cache/cache_service.cc",                      \
-      "a key is cached although a transaction has locked it (C2)")                                \
   BUG(CACHE_LEASE_FROM_GRANT, "cache", "kv/routing/cache/cache_client.cc",                        \
       "a client counts its lease from the grant's arrival (C3)")                                  \
   BUG(CACHE_IGNORES_THE_CLOCK, "cache", "kv/routing/cache/cache_table.h",                         \

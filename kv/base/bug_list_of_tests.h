@@ -246,7 +246,7 @@
   BUG(SHORTER_LEASE_FORGETS_LONGER, "test", "server/node/group/stored_replica.cc",                \
       "a restart with a shorter lease does not outwait the longer ones before it (C7)")           \
   BUG(TIME_JUMP_IGNORES_CACHES, "test", "server/node/context/cache_holders.cc",                    \
-      "a jump of the time expires a key that a client still serves (C8)")                         \
+      "a jump of the time changes a key that a client still serves (C8)")                         \
   BUG(ANSWERED_BEFORE_PUBLISHED, "test", "server/node/worker/kv_shard.cc",                        \
       "a write is answered before other threads can read it")                                     \
   BUG(TTL_IF_NEW_RENEWED, "test", "kv/txn/batch.cc",                                              \

@@ -88,7 +88,7 @@ def test_a_token_caches_only_its_keys_and_only_until_it_is_revoked(cluster):
         wait_until("the token counts", lambda: not refusal("a/k"), 20)
         cached(reader, "a/k")
         expect([refusal("b/k") for _ in range(3)] == ["unauthorized"] * 3, refusal("b/k"))
-        succeed(cluster, "token", "drop", "tenant")
+        succeed(cluster, "token", "remove", "tenant")
         wait_until("the cache stops answering", lambda: refusal("a/k"), 20, 0.01)
 
 

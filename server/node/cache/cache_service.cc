@@ -59,8 +59,7 @@ bool CacheService::TakesRegistrations() const {
 
 // Whether a change of the key is proposed or prepared. One that is queued is revoked later.
 bool CacheService::IsChanging(std::string_view key) {
-  const bool locked = kv_.transactions().locks().Blocks(key, false, kv_.facts().time_ms);
-  if (locked && !DECREE_BUG(PREPARED_KEY_IS_CACHED)) return true;
+  if (kv_.transactions().locks().Blocks(key, false, kv_.facts().time_ms)) return true;
   if (DECREE_BUG(PROPOSED_KEY_IS_CACHED)) return false;
   const Slot applied = kv_.facts().applied;
   const Slot last = host_.replica().received();

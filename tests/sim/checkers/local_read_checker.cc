@@ -65,7 +65,8 @@ void LocalReadChecker::OnApplied(ShardId id, const node::AppliedRun& run,
   Announce(written);
 }
 
-void LocalReadChecker::CheckGet(const std::string& key, std::uint64_t version) {
+void LocalReadChecker::CheckRead(const std::string& key, std::uint64_t version,
+                                 WallMs lock_time_ms) {
   const Shard& shard = shards_[ranges_.Locate(key)];
   const auto fail = [&](const std::string& what) {
     world_.Fail("a local read of " + key + " breaks " + what);
@@ -73,7 +74,7 @@ void LocalReadChecker::CheckGet(const std::string& key, std::uint64_t version) {
   for (const auto& [slot, written] : shard.unapplied) {
     if (written == key) return fail("INV-21: slot " + ToString(slot) + " was known to be chosen");
   }
-  if (shard.locks.Blocks(key, false, shard.time_ms)) return fail("rule T6: its key is locked");
+  if (shard.locks.Blocks(key, false, lock_time_ms)) return fail("rule T6: its key is locked");
   const auto known = rows_.find(key);
   const std::optional<RowHead> row = known == rows_.end() ? RowHead() : known->second;
   if (!row) return;

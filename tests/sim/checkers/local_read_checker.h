@@ -25,7 +25,13 @@ class LocalReadChecker {
   // `written` has the keys that no replica had changed before this run.
   void OnApplied(ShardId shard, const node::AppliedRun& run, std::vector<std::string> written);
 
-  void CheckGet(const std::string& key, std::uint64_t version);  // 0: it was absent
+  // Version 0: the key was absent.
+  void CheckGet(const std::string& key, std::uint64_t version) {
+    CheckRead(key, version, shards_[ranges_.Locate(key)].time_ms);
+  }
+  // A shared lock blocks a replica's reads once any of its keys may have expired. A cache knows the
+  // expiry of each entry, so it need only respect the locks of writers.
+  void CheckCacheHit(const std::string& key, std::uint64_t version) { CheckRead(key, version, 0); }
   void CheckPage(const txn::ScanRange& covered, const std::vector<ScanRow>& rows);
 
   // By name. They are told of keys that have just been written, locked or expired, and must act in
@@ -33,6 +39,7 @@ class LocalReadChecker {
   std::map<std::string, std::function<void(const std::vector<std::string>&)>> listeners;
 
  private:
+  void CheckRead(const std::string& key, std::uint64_t version, WallMs lock_time_ms);
   void Announce(const std::vector<std::string>& keys) const;
 
   struct Holder {

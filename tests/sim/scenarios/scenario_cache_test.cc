@@ -191,7 +191,7 @@ TEST_F(CacheScenarioTest, ALeaderThatWasFrozenGrantsNoLease) {
   EXPECT_FALSE(world_.RunUntil([&] { return IsCached("a"); }, 5 * kSeconds));
 }
 
-TEST_F(CacheScenarioTest, AJumpOfTheTimeExpiresNoKeyThatIsCached) {
+TEST_F(CacheScenarioTest, AJumpOfTheTimeChangesNoKeyThatIsCached) {
   FormWithClient(1);
   const Operation put{.kind = OperationKind::kPut, .key = "a", .ttl_ms = 3'000, .timeout = 2s};
   ASSERT_EQ(cluster_->Do(1, put).code, Errc::kOk);
@@ -199,8 +199,10 @@ TEST_F(CacheScenarioTest, AJumpOfTheTimeExpiresNoKeyThatIsCached) {
   cluster_->node(1).JumpWall(4'000);
   for (int i = 0; i < 50; ++i) {
     Write(1, "other");
-    const bool expired = cluster_->Get(1, "a").code == Errc::kNotFound;
-    ASSERT_FALSE(IsCached("a") && expired);
+    const ReadResult stored = cluster_->Get(1, "a").read;
+    const ReadResult cached = client_->FindCached("a").value_or(stored);
+    ASSERT_EQ(cached.version, stored.version);
+    ASSERT_EQ(cached.expires_at_ms, stored.expires_at_ms);
     world_.RunFor(80 * kMillis);
   }
   EXPECT_EQ(cluster_->Get(1, "a").code, Errc::kNotFound);

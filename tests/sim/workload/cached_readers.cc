@@ -77,7 +77,7 @@ bool CachedReaders::Probe(const Reader& reader, const std::string& key) {
   const std::optional<ReadResult> row = reader.machine->FindCached(key);
   if (!row) return false;
   ++judged_;
-  checker().CheckGet(key, row->version);
+  checker().CheckCacheHit(key, row->version);
   return true;
 }
 
