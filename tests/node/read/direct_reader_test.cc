@@ -34,7 +34,8 @@ TEST(DirectReaderTest, TheLeaderAnswersAndNobodyElse) {
   EXPECT_EQ(leader.local_shard(HostCluster::kShard)->direct_reads(), 2u);
 }
 
-// A client may pass its answer on to another thread at once.
+// A client may pass its answer on to another thread at once. That thread reads the current rows in
+// any case, but it learns of a lock only from what was published.
 TEST(DirectReaderTest, AWriteIsPublishedBeforeItIsAnswered) {
   for (const std::uint32_t voters : {1U, 3U}) {
     HostCluster cluster(voters);
@@ -44,11 +45,18 @@ TEST(DirectReaderTest, AWriteIsPublishedBeforeItIsAnswered) {
     KvShard& leader = *cluster.AwaitLeader();
     HostNode& node = cluster.NodeOf(leader);
     ASSERT_EQ(ReadAt(node, "a"), "old");
-    std::optional<std::string> seen;
-    leader.Write(Command{.key = key, .value = "new"},
-                 RpcReply([&](const RpcResponse&) { seen = ReadAt(node, "a"); }));
-    ASSERT_TRUE(cluster.executor().RunUntil([&] { return seen.has_value(); }));
-    EXPECT_EQ(seen, "new") << voters << " voters";
+    const auto read_at_answer = [&](Command command) {
+      std::optional<std::string> seen;
+      leader.Write(std::move(command),
+                   RpcReply([&](const RpcResponse&) { seen = ReadAt(node, "a"); }));
+      EXPECT_TRUE(cluster.executor().RunUntil([&] { return seen.has_value(); }));
+      return seen;
+    };
+    EXPECT_EQ(read_at_answer({.key = key, .value = "new"}), "new") << voters << " voters";
+    const txn::Prepare prepare{.attempt = {.id = {1, 1}, .lifetime_ms = 60'000}, .positions = {0}};
+    EXPECT_EQ(read_at_answer(txn::StepCommand(prepare, {{BatchOpKind::kPut, key, "1"}})),
+              "declined")
+        << voters << " voters";
   }
 }
 
