@@ -85,11 +85,14 @@ def test_nodes_with_all_shards_that_hold_the_majority(cluster):
     cluster.wait_healthy()
     expect(not alarms(first, "all_shards_majority"), "one such node of three voters")
     cluster.join("--all-shards")
+    wait_until("node 4 lacks voters", lambda: alarms(first, "all_shards_unmet"), 60)
+    expect(not alarms(first, "all_shards_majority"), "two such nodes share one voter of three")
+    first.set(replicas=1)
 
     def counted():
         return [metric(node, "decree_shards_all_shards_majority") for node in cluster.nodes]
 
-    wait_until("they hold both shards", lambda: 2 in counted(), 60)
+    wait_until("they hold the only voter of both shards", lambda: 2 in counted(), 60)
     [alarm] = alarms(first, "all_shards_majority")
     expect("(node 3, node 4) hold most voters of shards 0, 1" in alarm["reason"], f"{alarm}")
 

@@ -12,7 +12,8 @@ EXPORTED = {
     "decree::Client::" + name for name in
     ("Client", "~Client", "operator=", "Connect", "Get", "Put", "PutIfAbsent", "Del", "Cas",
      "Batch", "MultiGet", "MultiWrite", "Scan", "Rows", "ShardCount", "ScanShard", "Watch",
-     "Admin", "Execute", "Transact", "Add", "Touch", "Count", "DelPrefix", "TakeSnapshot")
+     "Admin", "Execute", "Transact", "Add", "Touch", "Count", "DelPrefix", "TakeSnapshot",
+     "CacheStats")
 } | {
     "decree::Snapshot::" + name for name in
     ("Snapshot", "Release", "Get", "MultiGet", "Scan", "Rows", "Count", "ScanShard")
@@ -24,6 +25,7 @@ EXPORTED = {
     ("ParseClientUri", "ParseDuration", "WatchStream::Next", "WatchStream::cursor",
      "WatchStream::current", "Transaction::Get", "Transaction::Put", "Transaction::Del",
      "Transaction::Add", "Transaction::Count", "Transaction::MultiGet", "Transaction::Scan",
+     "Transaction::Increment", "Transaction::Touch",
      "RowRange::RowRange", "RowRange::begin", "RowRange::Advance",
      "ErrcName", "IsRetryable", "MaybeApplied", "DecreeCategory", "make_error_code",
      "make_error_condition", "Error::ToString", "operator<<", "throw_exception_from_error",

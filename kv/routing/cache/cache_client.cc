@@ -60,7 +60,7 @@ std::uint64_t CacheClient::Get(Operation&& get, OperationCallback done) {
 
 // None: the get is an ordinary one.
 std::optional<CacheClient::Fill> CacheClient::BeginFill(const Operation& get) {
-  RoutingTable& routes = runner_.table();
+  const RoutingTable& routes = runner_.table();
   if (closed_ || get.consistency == Consistency::kStale) return std::nullopt;
   const KeyHash hash = CacheHashOf(get.key);
   if (!routes.ranges() || !routes.HasReached(kFormatLevel8)) {

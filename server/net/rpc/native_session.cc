@@ -240,8 +240,9 @@ void NativeSession::OnRequest(const Frame& frame) {
   const bool is_open = guard_ == nullptr || !guard_->closed();
   const bool restores = restorer_ && (is_open || (access_ && access_->role == Role::kAdmin));
   const std::string_view closed = peer || restores ? "" : door_.WhyRefusesClients();
-  // A caching client must be able to release its leases.
-  if (!closed.empty() && IsShardCall(request.method) && request.method != Method::kRenewCache) {
+  // A caching client must be able to release its leases at a node that stops.
+  const bool releases = request.method == Method::kRenewCache && closed != node::kAwaitsRestore;
+  if (!closed.empty() && IsShardCall(request.method) && !releases) {
     ++unanswered_;
     return Refuse(id, Errc::kUnavailable, std::string(closed));
   }

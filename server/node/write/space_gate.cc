@@ -96,9 +96,11 @@ void SpaceGate::Write(ShardReplica& shard, PendingWrite&& write) {
     return write.reply.Send(GateResponse(host, node, Errc::kBusy, std::move(detail)));
   }
   // This node would never hear that space was freed, but another may. Only once, because the
-  // placement group may be down for all.
-  if (!full_here && cluster_.outdated && given_up_.insert(host.key().shard).second) {
-    host.GiveUpLeadership();
+  // placement group may be down for all. A quick retry may arrive before the transfer has ended.
+  const bool gives_up =
+      !full_here && cluster_.outdated && given_up_.insert(host.key().shard).second;
+  if (gives_up) host.GiveUpLeadership();
+  if (gives_up || (!full_here && host.replica().HandingOver())) {
     return write.reply.Send(GateResponse(host, node, Errc::kBusy, std::move(detail)));
   }
   Refuse(shard, std::move(write), std::move(detail));

@@ -346,6 +346,7 @@ TEST_F(RepairScenarioTest, TheLogOfARestartedVoterStillLeadsOn) {
   cluster_->node(followers_[1]).Crash();
   cluster_->node(leader_).Crash();
   cluster_->node(leader_).Boot();
+  ASSERT_TRUE(world_.RunUntil([this] { return cluster_->node(leader_).started(); }, 10 * kSeconds));
   world_.RunFor(kSeconds);
   Damage(leader_);
   cluster_->node(leader_).disk(0).DamageRow(ShardId{0}, "");
