@@ -111,6 +111,7 @@ class CacheBench {
     const auto rate = [this](std::uint64_t cache_bytes) {
       return [this, cache_bytes] {
         std::vector<ChildProcess> children;
+        children.reserve(4);
         const std::string log = cluster_->directory() + "/mixed";
         std::ofstream(log, std::ios::trunc).close();
         for (int i = 0; i < 4; ++i) children.push_back(StartChild("mixed", cache_bytes, log));

@@ -59,9 +59,9 @@ class Departure {
     }
     removed_ = state == "removed";
     if (removed_ || (at_stop_ && !has_peers)) return {};
-    const Error unfinished(Errc::kDeadlineExceeded, "the node is still being drained, and holds " +
-                                                        std::to_string(replicas) +
-                                                        " replicas; see `decree plan --explain`");
+    Error unfinished(Errc::kDeadlineExceeded, "the node is still being drained, and holds " +
+                                                  std::to_string(replicas) +
+                                                  " replicas; see `decree plan --explain`");
     // A node in maintenance is listed as draining too.
     if (state == "draining" && draining_) return unfinished;
     const Status changed = Change(client, state == "drained" ? "remove" : "drain", wait);
@@ -115,8 +115,8 @@ Status LeaveAtStop(net::Server& server, milliseconds timeout) {
   log(LogLevel::kInfo, "leaving the cluster, because this node is ephemeral");
   Departure departure(server, /*at_stop=*/true);
   if (const Status left = departure.Run(timeout); !left) {
-    const Error error(left.error().code(),
-                      "this ephemeral node could not leave its cluster: " + left.error().detail());
+    Error error(left.error().code(),
+                "this ephemeral node could not leave its cluster: " + left.error().detail());
     log(LogLevel::kError, error.detail());
     return error;
   }

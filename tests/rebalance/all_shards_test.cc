@@ -62,7 +62,7 @@ TEST(AllShardsTest, TheyHoldAMajorityOnlyIfOtherNodesCannot) {
     ReaderCluster cluster(std::string(with.nodes, ' '), with.replicas);
     for (std::uint32_t node = 1; node <= with.readers; ++node) cluster.Want(node);
     cluster.Rest();
-    int votes = 0;
+    std::ptrdiff_t votes = 0;
     for (std::uint32_t node = 1; node <= with.readers; ++node) votes += cluster.Voters(node);
     EXPECT_EQ(votes, 32 * with.votes) << with.readers << " of " << with.nodes << " nodes";
     const ClusterView view{.state = &cluster.truth.state,

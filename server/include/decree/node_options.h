@@ -139,14 +139,14 @@ struct NodeOptions {  // only `dirs` is needed
   // node without peers before Open returns. False on every node keeps a downgrade possible.
   bool auto_finalize = true;
 
-  // As ClientOptions::cache_bytes, for the gets of Node::client() that no replica on this node can
-  // answer by itself. It is not a part of `memory_bytes`.
-  std::uint64_t client_cache_bytes = 0;
   // The directories do not outlive this process. A stop then calls Node::Leave, and after a crash
   // the node is replaced at once and forgotten. While the other nodes are enough, ephemeral ones
   // hold only a minority of each shard's voters.
   bool ephemeral = false;
   std::chrono::milliseconds leave_timeout = std::chrono::seconds(20);  // at such a stop
+  // As ClientOptions::cache_bytes, for the gets of Node::client() that no replica on this node can
+  // answer by itself. It is not a part of `memory_bytes`.
+  std::uint64_t client_cache_bytes = 0;
 };
 // NOLINTEND(readability-redundant-member-init)
 

@@ -63,7 +63,8 @@ void RenewOnWorker(WorkerEnv& worker, const ShardTable<CacheService>& shards,
 
 bool IsWellFormed(const std::vector<ShardRegistration>& registrations) {
   const auto exists = [](const ShardRegistration& one) { return one.shard.value < kMaxShards; };
-  return registrations.size() <= 2 * kMaxShards && std::ranges::all_of(registrations, exists);
+  return registrations.size() <= std::size_t{2} * kMaxShards &&
+         std::ranges::all_of(registrations, exists);
 }
 
 }  // namespace

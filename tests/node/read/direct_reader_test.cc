@@ -45,10 +45,9 @@ TEST(DirectReaderTest, AWriteIsPublishedBeforeItIsAnswered) {
     KvShard& leader = *cluster.AwaitLeader();
     HostNode& node = cluster.NodeOf(leader);
     ASSERT_EQ(ReadAt(node, "a"), "old");
-    const auto read_at_answer = [&](Command command) {
+    const auto read_at_answer = [&](const Command& command) {
       std::optional<std::string> seen;
-      leader.Write(std::move(command),
-                   RpcReply([&](const RpcResponse&) { seen = ReadAt(node, "a"); }));
+      leader.Write(command, RpcReply([&](const RpcResponse&) { seen = ReadAt(node, "a"); }));
       EXPECT_TRUE(cluster.executor().RunUntil([&] { return seen.has_value(); }));
       return seen;
     };
