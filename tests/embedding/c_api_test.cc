@@ -438,7 +438,6 @@ TEST_F(CApiTest, ACounterGetsItsTtlOnceAndATransactionIncrementsAndTouches) {
   const decree_write_options_t if_new{
       .struct_size = sizeof if_new, .flags = DECREE_TTL_IF_NEW, .ttl_ms = 3'600'000};
   ASSERT_EQ(Put("old", "1"), DECREE_OK);
-  batch_ = decree_batch_create();
   decree_batch_add(batch_, "old", 3, 1, &if_new);
   decree_batch_add(batch_, "new", 3, 1, &if_new);
   ASSERT_EQ(decree_batch_execute(db_, batch_, nullptr, &results_, Out()), DECREE_OK) << Message();
