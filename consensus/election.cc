@@ -143,6 +143,9 @@ void Replica::Core::OnPreVote(const Member& from, const PreVote& m) {
   if (m.ballot > promised_ && LiveLeader()) {
     SOMETIMES(consensus_pre_vote_refused_for_a_live_leader);
   }
+  // The grant may reach a slow replica after this one has won an election. Campaigning above the
+  // granted ballot keeps that replica from deposing it.
+  if (grant) NoteRound(m.ballot);
   Reply(from, PreVoteReply{m.ballot, grant, promised_, chosen_});
 }
 

@@ -25,6 +25,15 @@ TEST(ElectionTest, PreVoteIsVolatileAndRaisesNoPromise) {
   EXPECT_TRUE(r->writes.empty());
 }
 
+TEST(ElectionTest, AVoterCampaignsAboveThePreVoteThatItGranted) {
+  OneReplica r;
+  r.Get(3, PreVote{B(1, 9, 3)});
+  ASSERT_TRUE(r.Last<PreVoteReply>()->granted);
+  r.Wait(501ms);
+  ASSERT_TRUE(r.Last<PreVote>());
+  EXPECT_GT(r.Last<PreVote>()->ballot, B(1, 9, 3)) << "or the late grant would depose it";
+}
+
 TEST(ElectionTest, ALeaderWithoutAQuorumOfAnswersStepsDown) {
   ManualCluster c(GenesisOf({1, 2, 3}));
   c.Elect(1);
