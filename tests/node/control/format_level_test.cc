@@ -159,6 +159,21 @@ TEST_F(FormatLevelTest, ASoleMemberFinalizesBeforeItsStartEnds) {
   EXPECT_EQ(node.core().format_level(), kNewest);
 }
 
+TEST_F(FormatLevelTest, ACounterTakesTtlIfNewOnlyAfterTheFinalization) {
+  WorldNode& node = Start(kNewest);
+  Operation add;
+  add.kind = OperationKind::kBatch;
+  add.ops = {{BatchOpKind::kAdd, "hits", "1", {}, 3'600'000 | kTtlIfNewBit}};
+  const OperationResult refused = world_.Do(node, add);
+  EXPECT_EQ(refused.code, Errc::kImpossible);
+  EXPECT_THAT(refused.detail, HasSubstr("decree upgrade finalize"));
+  EXPECT_EQ(world_.Get(node, "hits").code, Errc::kNotFound);
+  ASSERT_EQ(Finalize().status, 200u);
+  world_.clock().RunFor(3s);
+  EXPECT_EQ(world_.Do(node, add).code, Errc::kOk);
+  EXPECT_EQ(world_.Get(node, "hits").read.value, "1");
+}
+
 TEST_F(FormatLevelTest, ADirectoryThatCannotBeRaisedKeepsTheLevelDown) {
   Start(kNewest);
   Start(kNewest).disk(0).SetFull(true);
