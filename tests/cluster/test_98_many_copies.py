@@ -10,6 +10,7 @@ from application_copies import Deployment, Users, require_example
 from harness import expect, http_call, wait_until
 from manual_shell import ROOT, Shell, manual, section_of
 from scenario import put
+from scheduled_backups import schedule, status
 from transcript import examples_in
 
 ROUNDS = int(os.environ.get("COPIES_ROUNDS", "1"))
@@ -99,6 +100,24 @@ def test_of_ephemeral_nodes_that_all_stop_one_keeps_the_store(cluster):
     expect([node.ended(120) for node in nodes] == [0] * 4, "a node could not leave")
     [last] = [node for node in nodes if "hold the whole store" in node.log()]
     count = last.start().get_json("/v1/kv?count=true&timeout=20s", 30)
+    expect(count == {"count": 20}, f"{count}")
+
+
+def test_ephemeral_nodes_that_all_stop_make_a_last_backup(cluster):
+    url = "file://" + cluster.path("location")
+    schedule(cluster, url, every="1h")
+    nodes = list(cluster.of(3, 4, "--ephemeral", "--leave-timeout", "90s"))
+    wait_until("the first backup", lambda: status(nodes[0])["backup"]["time"], 90)
+    for number in range(20):
+        put(nodes[0], f"k{number}", b"v")
+    for node in nodes:
+        node.process.send_signal(signal.SIGTERM)
+    expect([node.ended(120) for node in nodes] == [0] * 3, "a node could not leave or back up")
+    schedule(cluster, url, every="1h", restore=True)
+    # Without a release of the location, the new node would wait for a minute.
+    new = cluster.first(4)
+    wait_until("the restore", lambda: new.call("GET", "/readyz").status == 200, 45)
+    count = new.get_json("/v1/kv?count=true&timeout=20s", 30)
     expect(count == {"count": 20}, f"{count}")
 
 
