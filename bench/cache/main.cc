@@ -214,6 +214,9 @@ class CacheBench {
     const auto report = [this](const char* name) {
       std::this_thread::sleep_for(20s);  // polls end, and shards fall asleep
       ReportCpu(name, 10s);
+      for (const DemoNode& node : cluster_->nodes()) {
+        std::println("  a server has {} MiB", ResidentBytesOf(node.process.pid()) >> 20);
+      }
     };
     report("no client");
     const std::vector<Client> clients = CachedClients(1000, std::uint64_t{1} << 20);

@@ -41,6 +41,11 @@ std::uint64_t CpuTicksOf(std::string_view stat) {
 
 std::uint64_t BytesWrittenOf(std::string_view stat) { return NumberAt(stat, 6) * kSectorBytes; }
 
+std::uint64_t ResidentBytesOf(pid_t process) {
+  const std::string statm = ReadText("/proc/" + std::to_string(process) + "/statm");
+  return NumberAt(statm, 1) * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
+}
+
 double CpuUsOf(const std::vector<pid_t>& processes) {
   std::uint64_t ticks = 0;
   for (const pid_t process : processes) {
