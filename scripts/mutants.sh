@@ -285,11 +285,11 @@ run_bug() {
   local bug=$1 out code=0 seeds why
   out=$results/$bug.out
   run_seeds "$bug" >"$out" 2>&1 || code=$?
-  seeds=$(grep -cE '^(ok|FAIL) +seed' "$out" || true)
+  seeds=$(grep -acE '^(ok|FAIL) +seed' "$out" || true)
   if ((code == 0)); then
     echo "$bug - $seeds" >"$results/$bug"
-  elif grep -q '^FAIL' "$out"; then
-    why=$(grep -A1 -m1 '^FAIL' "$out" | tail -1 | sed 's/^ *//')
+  elif grep -aq '^FAIL' "$out"; then
+    why=$(grep -a -A1 -m1 '^FAIL' "$out" | tail -1 | sed 's/^ *//')
     echo "$bug $(caught_by "$why" | tr ' ' '_') $seeds $why" >"$results/$bug"
   else  # misuse, a signal, out of time: nothing was caught
     echo "$bug - $seeds" >"$results/$bug"
