@@ -162,12 +162,20 @@ def repeat_writes(node, writes):
         expect(answer.etag == write["etag"], f"a repeat of {write} ran again: {answer.etag}")
 
 
-def finish_move(cluster, move):
-    """The recorded move is held up by its rate limit."""
+def finish_move(cluster, move, late=None):
+    """The recorded move is held up by its rate limit. It is rolled back if node `late` has
+    taken long enough to be declared dead, and is then requested again."""
     node = cluster.live()[0]
     call(node, "PATCH", "/v1/admin/settings", json.dumps({"move_rate_bytes_per_s": 64 << 20}))
 
     def has_moved():
+        moves = node.get_json("/v1/admin/moves")["moves"]
+        last = max((each for each in moves if each["shard"] == move["shard"]),
+                   key=lambda each: each["id"])
+        if last["stage"] == "rolled_back":
+            assert last["error"].endswith((f"node {late} is dead", f"node {late} is silent")), last
+            node.call("POST", "/v1/admin/moves", json.dumps(
+                {name: last[name] for name in ("shard", "from", "to", "from_disk", "to_disk")}))
         shard = node.get_json(f"/v1/admin/shards/{move['shard']}")
         disks = [each["disk"] for each in shard["replicas"] if each["node"] == move["node"]]
         return disks == [move["disk"]] and cluster.healthy()

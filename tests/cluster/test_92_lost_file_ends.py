@@ -1,7 +1,6 @@
 """A manifest, a log or `meta/` that has lost its end never passes for an earlier state."""
 import os
 import random
-import resource
 import shutil
 import struct
 import subprocess
@@ -211,16 +210,19 @@ def test_damaged_control_files_lose_nothing(cluster):
 
 
 def test_no_oversized_file_of_a_data_directory_is_read_whole(cluster):
-    def limit_memory():
-        resource.setrlimit(resource.RLIMIT_DATA, (1 << 30, 1 << 30))
-
+    # Just above the largest limit. A recovery copies the file, and gigabytes of that would stall
+    # the syncs of other tests.
+    size = 260 << 20
     store = Store(cluster, 1, overwritten=False)
     for pattern in ("log/*.log", "rows/0-*/CURRENT", "meta/CURRENT", "IDENTITY"):
         store.reset()
         file = newest(store.folder, pattern)
-        os.truncate(file, 2 << 30)
+        os.truncate(file, size)
         for flags in ((), ("--recover", "all")):
-            done = subprocess.run([*store.node.command(), *flags], text=True, capture_output=True,
-                                  stdin=subprocess.DEVNULL, preexec_fn=limit_memory, timeout=60,
-                                  check=False)
-            expect(done.returncode in (0, 1) and str(file) in done.stdout + done.stderr, done)
+            with subprocess.Popen(["timeout", "60", *store.node.command(), *flags], text=True,
+                                  stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                                  stderr=subprocess.STDOUT) as process:
+                said = process.stdout.read()
+                _, status, usage = os.wait4(process.pid, 0)
+            expect(os.waitstatus_to_exitcode(status) in (0, 1) and str(file) in said, said)
+            expect(usage.ru_maxrss << 10 < size, f"{file} {flags}: {usage.ru_maxrss} KiB resident")

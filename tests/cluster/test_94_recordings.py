@@ -51,7 +51,7 @@ def _start_without(cluster, name, late):
         expect_same("keys", found, expected["keys"])
         served = contents(majority[0])
         third = nodes[late - 1].start(60)
-        recordings.finish_move(cluster, expected["move"])
+        recordings.finish_move(cluster, expected["move"], late)
         recordings.await_key_count(cluster, len(expected["keys"]))
         expect_same("keys", contents(third), served)
         cluster.expect_equal_replicas()
