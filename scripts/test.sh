@@ -181,8 +181,9 @@ case $mode in
     ;;
   debug)  # Without inlining, it links other symbols and runs other static initializers.
     packages --release
-    step "debug build" "4 min the first time" \
-      configure_and_build dev build-debug -DDECREE_UNITY=ON decreed decree
+    # Debug information changes neither, but is slow to write and keeps checkouts from sharing.
+    step "debug build" "5 min the first time" configure_and_build dev build-debug \
+      -DDECREE_UNITY=ON -DCMAKE_CXX_FLAGS_DEBUG=-O0 decreed decree
     step "a node of that build" "10 s" \
       python3 -B tests/cluster/run.py --build build-debug -k acknowledged_writes_survive_kill "$@"
     ;;
