@@ -50,6 +50,7 @@ declare -A tests=(
   [TRANSFER_IGNORES_HOLDERS]=${core}ReadLeaseTest.ATransferOutwaits*
   [VOID_VOTES_BELIEVED]=${core}AfterSealTest.*
   [PAGE_READ_PAST_SPLIT]=${core}SplitTest.*
+  [CONFIRMATION_IGNORES_LOCKS]=${node}NodeScanTest.AConfirmationWaits*
   [INTERRUPTED_READ_IS_ABSENT]=${node}ColdRowsTest.Closing*
   [STAGING_KEPT]=${store}FileDiskTest.StagingIsEmptiedAtStart
   [SEGMENT_RECYCLED_EARLY]=${store}LogReopenTest.*

@@ -34,6 +34,14 @@ class NodeScanTest : public testing::Test {
   RpcResponse Ask(ShardId shard, const ScanShardsRequest& request) {
     return world_.Ask(node_, Method::kScanShards, shard, Encode(request), NodeId{});
   }
+  // A transaction whose home never decides.
+  RpcResponse PrepareInsert(const std::string& key, ShardId home) {
+    const txn::Attempt attempt{
+        .id = {1, 1}, .home = home, .deadline_ms = UINT64_MAX / 2, .lifetime_ms = 60'000};
+    const Command prepare =
+        txn::StepCommand(txn::Prepare{attempt, {0}, 1000}, {{BatchOpKind::kPut, key, "v"}});
+    return world_.Ask(node_, Method::kWrite, ShardOf(key, 4), Encode(prepare));
+  }
 
   NodeWorld world_;
   WorldNode& node_ = world_.Add("a:1");
@@ -169,11 +177,7 @@ TEST_F(NodeScanTest, APreparedInsertAnywhereInTheRangeHoldsUpScansAndCounts) {
   Fill(1);
   const ShardId locked = ShardOf("z", 4);
   const ShardId other{(locked.value + 1) % 4};
-  const txn::Attempt attempt{
-      .id = {1, 1}, .home = other, .deadline_ms = UINT64_MAX / 2, .lifetime_ms = 60'000};
-  const Command prepare =
-      txn::StepCommand(txn::Prepare{attempt, {0}, 1000}, {{BatchOpKind::kPut, "z", "v"}});
-  const RpcResponse prepared = world_.Ask(node_, Method::kWrite, locked, Encode(prepare));
+  const RpcResponse prepared = PrepareInsert("z", other);
   ASSERT_EQ(prepared.code, Errc::kOk) << prepared.detail;
   std::vector<ScanShardsRequest> requests(3, RequestOf({other, locked}));
   requests[0].max_rows = requests[0].max_rows_per_shard = 1;
@@ -187,6 +191,23 @@ TEST_F(NodeScanTest, APreparedInsertAnywhereInTheRangeHoldsUpScansAndCounts) {
     request.end = "z";
     EXPECT_EQ(code_of(request), Errc::kOk);
   }
+}
+
+// C3. The transaction may be visible in another shard already.
+TEST_F(NodeScanTest, AConfirmationWaitsForTheLocksOnWhatWasRead) {
+  const ShardId locked = ShardOf("z", 4);
+  const ShardId other{(locked.value + 1) % 4};
+  ASSERT_EQ(PrepareInsert("z", other).code, Errc::kOk);
+  const auto confirm = [&](const std::vector<std::string>& keys) {
+    ScanShardsRequest request = RequestOf({other, locked});
+    request.count_only = true;
+    request.depths.assign(2, 0);
+    request.extras->stamps->confirm.assign(2, StampedRead{.keys = keys});
+    return Decode<ScanShardsResult>(Ask(other, request).body).value().pages.at(1).code;
+  };
+  EXPECT_EQ(confirm({}), Errc::kBusy) << "the whole range";
+  EXPECT_EQ(confirm({"z"}), Errc::kBusy);
+  EXPECT_EQ(confirm({"y"}), Errc::kOk);
 }
 
 TEST_F(NodeScanTest, ACountTransfersNoKeys) {
