@@ -96,7 +96,7 @@ declare -A tests=(
   [FULL_LOCATION_NOT_PRUNED]=${location}TimetableTest.BackupsResume*
   [NEW_LEADER_RAISES_BACKUP_ALARM]=${scenario/Split/BackupAlarm}ANewLeader*
   [BACKUP_FLAG_DROPPED]=${scenario/Split/BackupAlarm}ALeaderWithout*
-  [BACKUP_HIDES_DAMAGE]=${scenario/Split/Repair}ABackupFinds*
+  [BACKUP_HIDES_DAMAGE]="${splits/52_splits/73_damaged_files} a_backup_warns_of_damage"
   [LOCATION_CLOCK_TRUSTED]=${location}LocationRandomTest.*
   [BACKUP_BURIES_OTHER_CLUSTER]=${location}LocationRandomTest.*
   [BACKUP_BUILDS_ON_OLD_INDEX]=${location}LocationRandomTest.*
@@ -157,7 +157,7 @@ declare -A tests=(
   [TWIN_GETS_LATER_SNAPSHOT]=${scenario}AParentGivesNoLaterSnapshotToATwin
   [SURVIVOR_KEEPS_RANGE]="build-bugs/tests/consensus/consensus_test --gtest_filter=SplitTest.*"
   [CACHE_SURVIVES_SPLIT]=${node}PublishedRowsTest.ACached*
-  [BACKUP_READS_FOREIGN_ROWS]="$splits a_backup_holds_each_key_once"
+  [BACKUP_READS_FOREIGN_ROWS]=${location}BackupTest.LeavesOutTheKeys*
   [FINALIZE_TURNS_SPLIT_ON]="$recorded.0_2_0_starts_without_node_1"
   [SWEEP_LEAVES_EXPIRY_ROW]="$recorded.0_3_0_replays_as"
   [OLD_PLACEMENT_GROWS]=${planner/Split/PlacementRows}OldLevels*

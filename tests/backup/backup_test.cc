@@ -11,6 +11,7 @@
 
 #include "client/backup/directory/backup_files.h"
 #include "client/backup/directory/backup_manifest.h"
+#include "kv/api/shard_map.h"
 #include "kv/engine/rocksdb/disk/file_disk.h"
 #include "kv/state/kv_rows.h"
 #include "kv/state/state_machine.h"
@@ -129,6 +130,28 @@ TEST_F(BackupTest, HoldsTheRecordsOfOneSlot) {
   }));
   EXPECT_EQ(keys, (std::vector<std::string>{"key1", "short"}));
   for (std::uint32_t shard = 0; shard < kShards; ++shard) EXPECT_TRUE(backup->Verify(shard));
+}
+
+// X20. The other half's rows stay in the files until a compaction.
+TEST_F(BackupTest, LeavesOutTheKeysThatASplitGaveAway) {
+  for (int i = 0; i < 20; ++i) Write(0, "k" + std::to_string(i), "v");
+  for (const ShardRange& half : {ShardRange{}.Lower(), ShardRange{}.Upper()}) {
+    store::MachineFacts facts;
+    facts.applied = Slot{++slot_};
+    facts.split = {.range = half, .sweep_from = ""};
+    ASSERT_TRUE(engines_[half.shard.value]->Write({store::FactsRow(facts)}));
+  }
+  std::set<std::string> own = keys_[0];
+  std::erase_if(own, [](const std::string& key) { return ShardOf(key, kShards) != ShardId{0}; });
+  ASSERT_FALSE(own.empty() || own == keys_[0]);
+
+  BackupOptions options = Options("split");
+  options.ranges = {{.id = 0, .depth = 1}, {.id = 1, .depth = 1}};
+  Make(options);
+  std::set<std::string> found;
+  const auto note = [&found](const BackupRecord& record) { found.emplace(record.key); };
+  ASSERT_TRUE(Backup::Open(options.directory).value().ForEach(0, note));
+  EXPECT_EQ(found, own);
 }
 
 TEST_F(BackupTest, AnUnfinishedOneIsNoneAndGoesOn) {

@@ -182,13 +182,13 @@ def finish_move(cluster, move, late=None):
     wait_until(f"the move {move} ends", has_moved, 90, retry_on=(Failure,))
 
 
-def await_key_count(cluster, count):
+def await_key_count(cluster, count, seconds=90):
     """Until its sweep ends, a shard also counts the keys that a split gave away."""
     def agrees():
         shards = cluster.shards()
         return (sum(shard["keys"] or 0 for shard in shards) == count and
                 not any(shard.get("sweeping") for shard in shards))
-    wait_until(f"the shards count {count} keys", agrees, 90, retry_on=(Failure,))
+    wait_until(f"the shards count {count} keys", agrees, seconds, retry_on=(Failure,))
 
 
 def copy_nodes(source, cluster, expected):

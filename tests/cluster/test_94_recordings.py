@@ -146,10 +146,11 @@ def _configure(cluster, name):
 
 
 def test_an_idle_shard_ends_its_sweep(cluster):
-    """Any write would end it too (U5)."""
+    """Any write would end it too (U5). So would a session's expiry or a jump of the clock."""
     expected = recordings.unpack("0.3.0-idle-sweep", cluster.folder)
+    recordings.set_clocks(cluster, {"killed_at": 1_799_218_010}, 2)  # from its decree log
     cluster.new_node().start()
-    recordings.await_key_count(cluster, expected["keys"])
+    recordings.await_key_count(cluster, expected["keys"], 45)  # the shard also writes after 80 s
     cluster.expect_equal_replicas()
 
 
