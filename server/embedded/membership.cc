@@ -35,15 +35,25 @@ class Departure {
     recorded->get_future().wait_for(kControlPlaneTimeout);
     return {};
   }
-  bool removed() const { return removed_; }
+  bool last() const { return last_; }
 
  private:
+  bool HoldsNoReplica() const {
+    const auto count = std::make_shared<std::promise<std::uint64_t>>();
+    std::future<std::uint64_t> known = count->get_future();
+    server_.core().Figures(
+        [count](const node::NodeFigures& figures) { count->set_value(figures.replicas); });
+    return known.wait_for(kControlPlaneTimeout) == std::future_status::ready && known.get() == 0;
+  }
+
   // Each step follows from the cluster's state, so none is lost with a placement leader.
   Status Step(const Client& client, milliseconds wait) {
     removed_ = server_.core().removed();
     if (removed_) return {};
     const auto listed = bulk::CallAdmin(client, "GET", "nodes", nullptr, wait);
-    if (!listed) return listed.error();
+    // The last node may stop before its answer to the removal arrives. A cluster that still runs
+    // forgets a silent, empty node by itself.
+    if (!listed) return at_stop_ && (drained_ || HoldsNoReplica()) ? Status() : listed.error();
     std::string state = "removed";  // an ephemeral node is then no longer listed
     std::uint32_t replicas = 0;
     bool has_peers = false;
@@ -58,15 +68,17 @@ class Departure {
       }
     }
     removed_ = state == "removed";
-    if (removed_ || (at_stop_ && !has_peers)) return {};
+    last_ = !removed_ && at_stop_ && !has_peers;
+    if (removed_ || last_) return {};
     Error unfinished(Errc::kDeadlineExceeded, "the node is still being drained, and holds " +
                                                   std::to_string(replicas) +
                                                   " replicas; see `decree plan --explain`");
     // A node in maintenance is listed as draining too.
     if (state == "draining" && draining_) return unfinished;
-    const Status changed = Change(client, state == "drained" ? "remove" : "drain", wait);
+    drained_ = state == "drained";
+    const Status changed = Change(client, drained_ ? "remove" : "drain", wait);
     draining_ = changed.has_value();
-    removed_ = changed && state == "drained";
+    removed_ = changed && drained_;
     if (removed_) return {};
     // Of nodes that stop together, the last one takes the replicas of the others, and waits for
     // them.
@@ -86,7 +98,9 @@ class Departure {
   const bool at_stop_;
   const std::shared_ptr<NodeGate> gate_ = std::make_shared<NodeGate>();
   bool draining_ = false;
+  bool drained_ = false;  // it may not have deleted its replicas yet
   bool removed_ = false;
+  bool last_ = false;
 };
 
 }  // namespace
@@ -120,9 +134,9 @@ Status LeaveAtStop(net::Server& server, milliseconds timeout) {
     log(LogLevel::kError, error.detail());
     return error;
   }
-  log(departure.removed() ? LogLevel::kInfo : LogLevel::kWarn,
-      departure.removed() ? "left the cluster"
-                          : "this is the last node, so its directories hold the whole store");
+  log(departure.last() ? LogLevel::kWarn : LogLevel::kInfo,
+      departure.last() ? "this is the last node, so its directories hold the whole store"
+                       : "left the cluster");
   return {};
 }
 

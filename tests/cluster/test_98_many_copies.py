@@ -20,6 +20,13 @@ def listed(node):
     return node.get_json("/v1/admin/nodes", 30)["nodes"]
 
 
+def stop_together(nodes):
+    for node in nodes:
+        node.process.send_signal(signal.SIGTERM)
+    failed = [node.log() for node in nodes if node.ended(120) != 0]
+    expect(not failed, f"a node could not leave or back up: {failed}")
+
+
 def scale_and_redeploy(cluster, members):
     """Three of the copies are caching clients in any case."""
     servers = cluster.of(3, 8)
@@ -68,18 +75,13 @@ def test_a_cluster_of_ephemeral_nodes_shrinks_and_rolls(cluster):
     for key in keys:
         put(cluster.nodes[0], key, key.encode())
 
-    def stop(nodes):
-        for node in nodes:
-            node.process.send_signal(signal.SIGTERM)
-        expect([node.ended(120) for node in nodes] == [0] * len(nodes), "a node could not leave")
-
     for _ in range(ROUNDS):
-        stop(cluster.live()[:-3] or cluster.live()[:1])
+        stop_together(cluster.live()[:-3] or cluster.live()[:1])
         for old in cluster.live():
             new = cluster.join("--ephemeral", "--leave-timeout", "90s")
             wait_until("it is ready", lambda node=new: node.call(
                 "GET", "/readyz?caught_up=true").status == 200, 90)
-            stop([old])
+            stop_together([old])
         while len(cluster.live()) < 3:
             cluster.join("--ephemeral", "--leave-timeout", "90s")
     survivor = cluster.live()[0]
@@ -95,12 +97,20 @@ def test_of_ephemeral_nodes_that_all_stop_one_keeps_the_store(cluster):
     nodes = list(cluster.of(4, 8, "--ephemeral", "--leave-timeout", "90s"))
     for number in range(20):
         put(nodes[0], f"k{number}", b"v")
-    for node in nodes:
-        node.process.send_signal(signal.SIGTERM)
-    expect([node.ended(120) for node in nodes] == [0] * 4, "a node could not leave")
+    stop_together(nodes)
     [last] = [node for node in nodes if "hold the whole store" in node.log()]
     count = last.start().get_json("/v1/kv?count=true&timeout=20s", 30)
     expect(count == {"count": 20}, f"{count}")
+
+
+def test_an_ephemeral_node_without_replicas_outlasts_its_cluster(cluster):
+    """The last node may stop before the one that it removed has got the answer."""
+    first = cluster.first(2)
+    empty = cluster.join("--ephemeral", "--leave-timeout", "30s")
+    expect(first.call("POST", "/v1/admin/nodes/2:drain").status == 202, "the drain was refused")
+    wait_until("it is drained", lambda: listed(first)[1]["state"] == "drained", 60)
+    first.terminate()
+    stop_together([empty])
 
 
 def test_ephemeral_nodes_that_all_stop_make_a_last_backup(cluster):
@@ -110,9 +120,7 @@ def test_ephemeral_nodes_that_all_stop_make_a_last_backup(cluster):
     wait_until("the first backup", lambda: status(nodes[0])["backup"]["time"], 90)
     for number in range(20):
         put(nodes[0], f"k{number}", b"v")
-    for node in nodes:
-        node.process.send_signal(signal.SIGTERM)
-    expect([node.ended(120) for node in nodes] == [0] * 3, "a node could not leave or back up")
+    stop_together(nodes)
     schedule(cluster, url, every="1h", restore=True)
     # Without a release of the location, the new node would wait for a minute.
     new = cluster.first(4)

@@ -90,8 +90,11 @@ void Impl::Propose(AdminCall&& call, rebalance::PlacementChange change,
 }
 
 void AdminCall::FailAfter(const CommandResult& result, bool repeatable) const {
-  const bool again = result.code == Errc::kNotLeader || result.code == Errc::kStaleMap ||
-                     (repeatable && result.code == Errc::kOutcomeUnknown);
+  // These codes are internal. The caller sees this answer if no time is left to ask elsewhere.
+  if (result.code == Errc::kNotLeader || result.code == Errc::kStaleMap) {
+    return FailHere({Errc::kUnavailable, "the placement group leader changed"});
+  }
+  const bool again = repeatable && result.code == Errc::kOutcomeUnknown;
   const Error error(result.code, rebalance::DisplayText(result.detail));
   again ? FailHere(error) : Fail(error);
 }

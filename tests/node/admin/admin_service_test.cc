@@ -593,7 +593,9 @@ TEST_F(AdminServiceTest, AfterALostLeadershipOnlyWhatMayBeRepeatedIsAskedOfTheNe
   EXPECT_TRUE(Ask("PATCH", "settings", R"({"replicas":1})").ask_next_leader);
   EXPECT_FALSE(Ask("POST", "moves", move).ask_next_leader);  // it may have begun
   world_.refusal = Errc::kNotLeader;                         // certainly not done
-  EXPECT_TRUE(Ask("POST", "moves", move).ask_next_leader);
+  const AdminResponse refused = Ask("POST", "moves", move);
+  EXPECT_TRUE(refused.ask_next_leader);
+  EXPECT_EQ(boost::json::parse(refused.body).at("code"), "unavailable");
 }
 
 }  // namespace
