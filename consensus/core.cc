@@ -133,8 +133,8 @@ Instant Replica::Core::NextWake() const {
   switch (role_) {
     case Role::kLeader: {
       const Instant transfer = lead_.transfer ? lead_.transfer->deadline : kNever;
-      return std::min(
-          {lead_.next_heartbeat, transfer, lead_.announce_at, lead_.holders.NextExpiry()});
+      return std::min({lead_.next_heartbeat, transfer, lead_.announce_at, reads_.ask_all_at,
+                       lead_.holders.NextExpiry()});
     }
     case Role::kCandidate:
       return std::min(campaign_.deadline, campaign_.resend_at);

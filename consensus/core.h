@@ -192,6 +192,9 @@ class Replica::Core {
 
   // ---- reads.cc ----
   void StartReadRound();
+  void AskNearestVoters();
+  void ReadTick();
+  bool HasQuorumAnswered(std::uint64_t round) const;
   void CheckReadRound();
   void ReleaseReads();
   void FailReads();

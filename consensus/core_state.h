@@ -31,12 +31,13 @@ struct Peer {
   bool reported = false;
   Slot parked_learn;  // it waits for this slot; 0: it does not
   std::uint64_t acked_round = 0;
+  std::uint64_t quorum_round = 0;   // the last round that it answered before a quorum had
   std::uint64_t granted_round = 0;  // the last round for which it granted the lease
   std::uint64_t slept_round = 0;    // the last round that it answered asleep
   Instant heard_at;                 // last answer in this ballot
   Instant progress_at;              // `voted` rose, or something was sent after nothing was open
   DECREE_FIELDS(member, voter, added, voted, next, durable_chosen, reported, parked_learn,
-                acked_round, granted_round, slept_round, heard_at.ns, progress_at.ns)
+                acked_round, quorum_round, granted_round, slept_round, heard_at.ns, progress_at.ns)
 };
 
 // An acceptor's word: until then it promises to nobody but this ballot's leader.
@@ -183,7 +184,8 @@ struct ReadState {
   std::vector<ConfirmedRead> confirmed;  // for apply
   std::uint64_t round = 0;               // 0: none in flight
   Slot index;
-  DECREE_FIELDS(waiting, in_round, confirmed, round, index)
+  Instant ask_all_at = kNever;  // unless the nearest voters have answered `round` by then
+  DECREE_FIELDS(waiting, in_round, confirmed, round, index, ask_all_at.ns)
 };
 
 }  // namespace decree::consensus

@@ -49,6 +49,7 @@ void Replica::Core::RefreshPeers() {
 
 void Replica::Core::LeaderTick() {
   TransferTick();
+  ReadTick();
   if (role_ != Role::kLeader || now_ < lead_.next_heartbeat) return;
   // Check-quorum; and a leader that cannot sync is as useless as one that nobody hears.
   if (!Alone() && (!HearsQuorum() || DiskStuck(options_.election_max))) {
@@ -151,6 +152,7 @@ void Replica::Core::OnHeartbeatReply(const Member& from, const HeartbeatReply& m
   if (m.promised != m.ballot) return;
   NotePeer(*peer, m.voted, m.chosen);
   const std::uint64_t round = std::min(m.round, heartbeat_round_);
+  if (!HasQuorumAnswered(round)) peer->quorum_round = std::max(peer->quorum_round, round);
   peer->acked_round = std::max(peer->acked_round, round);
   if (m.granted) {
     peer->granted_round = std::max(peer->granted_round, round);

@@ -38,24 +38,48 @@ void Replica::Core::StartReadRound() {
   reads_.in_round = std::exchange(reads_.waiting, {});
   reads_.round = ++heartbeat_round_;
   reads_.index = chosen_;
-  if (!Alone()) {
-    SendToVoters(Heartbeat{lead_.ballot, chosen_, reads_.round, 0, LeaseToAskFor()});
-  }
+  if (!Alone()) AskNearestVoters();
   CheckReadRound();
 }
 
-void Replica::Core::CheckReadRound() {
-  if (role_ != Role::kLeader || reads_.round == 0) return;
-  const auto acks = std::count_if(lead_.peers.begin(), lead_.peers.end(), [this](const Peer& p) {
-    if (DECREE_BUG(READ_OF_OLD_ROUND)) return p.voter && p.acked_round != 0;
-    return p.voter && p.acked_round >= reads_.round;
+// The nearest voters are those that completed the latest quorum. Regular heartbeats go to all, so
+// a faster voter takes a slower one's place.
+void Replica::Core::AskNearestVoters() {
+  constexpr int kWaitsPerHeartbeat = 10;
+  const Heartbeat round{lead_.ballot, chosen_, reads_.round, 0, LeaseToAskFor()};
+  for (const Peer& peer : lead_.peers) {
+    const auto nearer = std::ranges::count_if(lead_.peers, [&peer](const Peer& other) {
+      return other.quorum_round > peer.quorum_round;
+    });
+    if (peer.voter && std::cmp_less(nearer + 1, config_.QuorumSize())) Send(peer.member, round);
+  }
+  reads_.ask_all_at = now_ + options_.heartbeat / kWaitsPerHeartbeat;
+}
+
+void Replica::Core::ReadTick() {
+  if (now_ < reads_.ask_all_at) return;
+  DECREE_CHECK(role_ == Role::kLeader && reads_.round != 0);
+  SOMETIMES(consensus_read_round_sent_to_all);
+  reads_.ask_all_at = kNever;
+  SendToVoters(Heartbeat{lead_.ballot, chosen_, reads_.round, 0, LeaseToAskFor()});
+}
+
+bool Replica::Core::HasQuorumAnswered(std::uint64_t round) const {
+  const auto acks = std::ranges::count_if(lead_.peers, [round](const Peer& peer) {
+    if (DECREE_BUG(READ_OF_OLD_ROUND)) return peer.voter && peer.acked_round != 0;
+    return peer.voter && peer.acked_round >= round;
   });
-  if (static_cast<std::size_t>(acks) + 1 < config_.QuorumSize()) return;
+  return std::cmp_greater_equal(acks + 1, config_.QuorumSize());
+}
+
+void Replica::Core::CheckReadRound() {
+  if (role_ != Role::kLeader || reads_.round == 0 || !HasQuorumAnswered(reads_.round)) return;
   for (const ReadId id : reads_.in_round) {
     reads_.confirmed.push_back(ConfirmedRead{id, reads_.index});
   }
   reads_.in_round.clear();
   reads_.round = 0;
+  reads_.ask_all_at = kNever;
   ReleaseReads();
   StartReadRound();
 }
@@ -77,6 +101,7 @@ void Replica::Core::PostponeReads() {
   waiting.insert(waiting.begin(), reads_.in_round.begin(), reads_.in_round.end());
   reads_.in_round.clear();
   reads_.round = 0;
+  reads_.ask_all_at = kNever;
 }
 
 void Replica::Core::FailReads() {

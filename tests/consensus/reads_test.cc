@@ -71,6 +71,38 @@ TEST_F(ReadyLeaderTest, ReadsThatComeDuringARoundWaitForTheNext) {
   EXPECT_EQ(r->reads.size(), 3u);
 }
 
+TEST_F(ReadyLeaderTest, ARoundGoesToTheNearestVoterAndOnlyLaterToAll) {
+  const auto asked = [this] {
+    std::vector<std::uint64_t> voters;
+    for (const Outgoing& out : r->outbox) {
+      const auto* beat = std::get_if<Heartbeat>(&out.message);
+      if (beat != nullptr && beat->round != 0) voters.push_back(out.to.id.value);
+    }
+    return voters;
+  };
+  using Voters = std::vector<std::uint64_t>;
+  r.Wait(Options().heartbeat);
+  Answer(3, RoundSent(), ballot);
+  Answer(2, RoundSent(), ballot);
+  r.Forget();
+  r->Read(r.now, 7);
+  EXPECT_EQ(asked(), Voters{3});
+
+  const std::uint64_t round = RoundSent();
+  r.Forget();
+  ASSERT_EQ(r->wake_at, r.now + 5ms);
+  r.Wait(5ms);
+  EXPECT_EQ(asked(), (Voters{2, 3}));
+  Answer(2, round, ballot);
+  Answer(3, round, ballot);
+  EXPECT_EQ(r->reads.size(), 1U);
+  EXPECT_GT(r->wake_at, r.now + 5ms);
+
+  r.Forget();
+  r->Read(r.now, 8);
+  EXPECT_EQ(asked(), Voters{2});
+}
+
 TEST_F(ReadyLeaderTest, AReadWaitsUntilItsIndexIsApplied) {
   r->apply_at_once = false;
   ASSERT_EQ(r->Propose(r.now, Command("a")).code, ProposeCode::kProposed);
