@@ -13,6 +13,7 @@
 
 #include "kv/engine/rocksdb/database/rocks_engine.h"
 #include "kv/engine/rocksdb/files/rocks_files.h"
+#include "kv/engine/rocksdb/read/iterator_pool.h"
 #include "kv/engine/rocksdb/read/rocks_snapshot.h"
 #include "kv/engine/rocksdb/read/rocks_view.h"
 #include "tests/store/temp_dir.h"
@@ -74,9 +75,10 @@ class RocksRecoveryTest : public testing::Test {
     database.reset();
     std::unique_ptr<rocksdb::DB> db;
     ASSERT_TRUE(OpenRocks(options, path, RocksAccess::kReadWrite, &db).ok());
-    database = std::make_shared<RocksDatabase>(path, std::move(db), RocksAccess::kReadWrite, shared,
-                                               std::make_shared<RowsUse>(),
-                                               std::make_shared<CurrentFilter>());
+    database = std::make_shared<RocksDatabase>(
+        path, std::move(db), RocksAccess::kReadWrite, shared, std::make_shared<RowsUse>(),
+        std::make_shared<CurrentFilter>(),
+        std::make_shared<IteratorPool>(shared->idle_iterators()));
   }
   // One for each key, and more than RocksDB opens at its start.
   void MakeTables() {

@@ -68,6 +68,7 @@ class RocksShared {
   void AllowBlobFiles() { blob_files_ = true; }
   FileCache& tables() const { return *tables_; }  // the descriptors of all replicas' tables
   BlobOpenings& blob_openings() const { return *blob_openings_; }
+  const std::shared_ptr<std::atomic<int>>& idle_iterators() const { return idle_iterators_; }
   // The disk's facts: few, small, each write synced.
   rocksdb::Options FactOptions() const;
   const std::shared_ptr<Files>& files() const { return options_.files; }
@@ -123,6 +124,7 @@ class RocksShared {
   const std::shared_ptr<rocksdb::Logger> logger_;
   const std::shared_ptr<FileCache> tables_ = std::make_shared<FileCache>(SIZE_MAX);
   const std::shared_ptr<BlobOpenings> blob_openings_ = std::make_shared<BlobOpenings>();
+  const std::shared_ptr<std::atomic<int>> idle_iterators_ = std::make_shared<std::atomic<int>>(0);
   const std::shared_ptr<RocksThreads> threads_;  // null with options_.env
   const std::shared_ptr<rocksdb::Env> row_env_;
   const std::shared_ptr<rocksdb::Env> read_only_env_;

@@ -25,6 +25,7 @@
 #include "kv/engine/rocksdb/database/rocks_sequence.h"
 #include "kv/engine/rocksdb/files/rocks_files.h"
 #include "kv/engine/rocksdb/integrity/rocks_verify.h"
+#include "kv/engine/rocksdb/read/iterator_pool.h"
 #include "kv/engine/rocksdb/rocks_statics.h"
 #include "kv/engine/row_table.h"
 
@@ -101,6 +102,22 @@ class CompactionDamage : public rocksdb::EventListener {
   const std::shared_ptr<RowsUse> use_;
 };
 
+class IteratorRelease : public rocksdb::EventListener {
+ public:
+  explicit IteratorRelease(std::shared_ptr<IteratorPool> pool) : pool_(std::move(pool)) {}
+
+  void OnFlushCompleted(rocksdb::DB* /*db*/, const rocksdb::FlushJobInfo& /*job*/) override {
+    pool_->Clear();
+  }
+  void OnCompactionCompleted(rocksdb::DB* /*db*/,
+                             const rocksdb::CompactionJobInfo& /*job*/) override {
+    pool_->Clear();
+  }
+
+ private:
+  const std::shared_ptr<IteratorPool> pool_;
+};
+
 Result<std::shared_ptr<RocksDatabase>> OpenInstance(const std::string& path,
                                                     rocksdb::Options options, RocksAccess access,
                                                     std::shared_ptr<RocksShared> shared,
@@ -108,16 +125,23 @@ Result<std::shared_ptr<RocksDatabase>> OpenInstance(const std::string& path,
                                                     std::shared_ptr<CurrentFilter> filter) {
   options.compaction_filter_factory = NewFilterFactory(filter);
   options.listeners.push_back(std::make_shared<CompactionDamage>(use));
+  auto iterators = std::make_shared<IteratorPool>(shared->idle_iterators());
+  options.listeners.push_back(std::make_shared<IteratorRelease>(iterators));
   if (options.paranoid_checks)  // otherwise it is only looked at, and never compacted
     options.max_bytes_for_level_base = RocksSizing::Level1BytesAtOpen(*options.env, path);
+  // A large database starts with small memtables, which the replay of its log fills to the brim.
+  if (options.max_bytes_for_level_base > RocksSizing::kLevel1Bytes) {
+    options.memtable_prefix_bloom_size_ratio *= RocksSizing::kLevel0Tables;
+  }
   options.level0_file_num_compaction_trigger = RocksSizing::kCopiedLevel0Tables;
   std::unique_ptr<rocksdb::DB> db;
   if (const auto status = OpenRocks(options, path, access, &db); !status.ok()) {
     const Error error = RocksError(status, path);
     return IsFailedTableRead(status) ? AsFailedRead(error) : error;
   }
-  auto database = std::make_shared<RocksDatabase>(path, std::move(db), access, std::move(shared),
-                                                  std::move(use), std::move(filter));
+  auto database =
+      std::make_shared<RocksDatabase>(path, std::move(db), access, std::move(shared),
+                                      std::move(use), std::move(filter), std::move(iterators));
   if (access == RocksAccess::kReadOnly) return database;
   if (Status raised = database->LeaveSequenceZero(); !raised) return raised.error();
   return database;
@@ -127,13 +151,15 @@ Result<std::shared_ptr<RocksDatabase>> OpenInstance(const std::string& path,
 
 RocksDatabase::RocksDatabase(std::string path, std::unique_ptr<rocksdb::DB> db, RocksAccess access,
                              std::shared_ptr<RocksShared> shared, std::shared_ptr<RowsUse> use,
-                             std::shared_ptr<CurrentFilter> filter)
+                             std::shared_ptr<CurrentFilter> filter,
+                             std::shared_ptr<IteratorPool> iterators)
     : path_(std::move(path)),
       access_(access),
       shared_(std::move(shared)),
       db_(std::move(db)),
       use_(std::move(use)),
       filter_(std::move(filter)),
+      iterators_(std::move(iterators)),
       has_blobs_(Property(*db_, rocksdb::DB::Properties::kNumBlobFiles) > 0) {
   lift_due_ = shared_->has_threads() && IsLiftDue(*db_);
   use_->DatabaseOpened();
@@ -143,6 +169,7 @@ RocksDatabase::RocksDatabase(std::string path, std::unique_ptr<rocksdb::DB> db, 
 
 RocksDatabase::~RocksDatabase() {
   const rocksdb::DB* const closed = db_.get();
+  iterators_->Clear();
   EndErrorRecovery(*db_);
   CloseRocks(std::move(db_));
   shared_->counts().Forget(closed);
@@ -455,7 +482,9 @@ Status RocksDatabase::FilterStep(FilterPass& pass) {
 
 Status RocksDatabase::CompactionResult(const rocksdb::Status& status) const {
   if (closing_) return ClosedError();
-  ReportIfUnreadable(*use_, status, path_);  // no listener hears of CompactFiles
+  // No listener hears of CompactFiles.
+  iterators_->Clear();
+  ReportIfUnreadable(*use_, status, path_);
   if (IsTableWithoutSpace(status)) {
     return Error(Errc::kNoSpace, path_ + ": compaction needs free space for the remaining keys");
   }

@@ -23,12 +23,13 @@ class Iterator;
 namespace decree::store {
 
 class FilterPass;
+class IteratorPool;
 
 class RocksDatabase {
  public:
   RocksDatabase(std::string path, std::unique_ptr<rocksdb::DB> db, RocksAccess access,
                 std::shared_ptr<RocksShared> shared, std::shared_ptr<RowsUse> use,
-                std::shared_ptr<CurrentFilter> filter);
+                std::shared_ptr<CurrentFilter> filter, std::shared_ptr<IteratorPool> iterators);
   ~RocksDatabase();
   RocksDatabase(const RocksDatabase&) = delete;
   RocksDatabase& operator=(const RocksDatabase&) = delete;
@@ -84,6 +85,7 @@ class RocksDatabase {
   Status Written(const rocksdb::Status& status) const { return shared_->Written(status, path_); }
   const std::shared_ptr<RowsUse>& use() const { return use_; }
   CurrentFilter& filter() const { return *filter_; }
+  IteratorPool& iterators() const { return *iterators_; }
   void CountStall() const { shared_->counts().CountStall(); }
   void CountBackgroundRead() const { shared_->counts().CountBackgroundRead(); }
 
@@ -105,6 +107,7 @@ class RocksDatabase {
   RocksSizing sizing_{*db_};
   const std::shared_ptr<RowsUse> use_;
   const std::shared_ptr<CurrentFilter> filter_;
+  const std::shared_ptr<IteratorPool> iterators_;
   std::shared_ptr<RocksDatabase> successor_;         // see PinFiles
   std::unique_ptr<rocksdb::Iterator> pinned_files_;  // of successor_
   std::atomic<std::uint64_t> written_bytes_{0};

@@ -18,6 +18,7 @@
 #include "kv/engine/rocksdb/compaction/rocks_blobs.h"
 #include "kv/engine/rocksdb/database/rocks_engine.h"
 #include "kv/engine/rocksdb/files/nonblocking_files.h"
+#include "kv/engine/rocksdb/read/iterator_pool.h"
 
 namespace decree::store {
 namespace {
@@ -72,6 +73,7 @@ class PinnedMoment {
   PinnedMoment(const PinnedMoment&) = delete;
   PinnedMoment& operator=(const PinnedMoment&) = delete;
   const RocksDatabase& database() const { return *database_; }
+  bool shows_latest_rows() const { return snapshot_ == nullptr && !skipped_; }
   rocksdb::ReadOptions options() const {
     rocksdb::ReadOptions options = IteratorOptions();
     options.snapshot = snapshot_;
@@ -111,20 +113,30 @@ class RocksCursor : public RowCursor {
         mode_(range.mode),
         reverse_(range.reverse),
         defers_values_(range.defers_values),
-        start_(reverse_ ? range.prefix : std::string_view()),
-        end_(range.until.empty() ? PrefixEnd(range.prefix) : std::string(range.until)),
-        start_slice_(start_),
-        end_slice_(end_) {
-    rocksdb::ReadOptions options = moment_->options();
-    options.readahead_size = read_ahead;
-    options.fill_cache = range.fill_cache;
-    if (!start_.empty()) options.iterate_lower_bound = &start_slice_;
-    if (!end_.empty()) options.iterate_upper_bound = &end_slice_;
-    if (non_blocking()) options.max_skippable_internal_keys = kMaxSkippedRows;
+        // These determine all options of the iterator.
+        pooled_(moment_->shows_latest_rows() && non_blocking() && !reverse_ && range.fill_cache &&
+                read_ahead == 0 && !range.until.empty()),
+        bounded_(pooled_ ? moment_->database().iterators().Take()
+                         : std::make_unique<BoundedIterator>()) {
+    if (reverse_) bounded_->start = range.prefix;
+    bounded_->end = range.until;
+    if (range.until.empty()) bounded_->end = PrefixEnd(range.prefix);
+    bounded_->start_slice = bounded_->start;
+    bounded_->end_slice = bounded_->end;
     const NonBlockingScope scope(non_blocking());  // an iterator opens the tables of level 0
-    iterator_.reset(moment_->database().db().NewIterator(options));
+    if (!RefreshIterator()) NewIterator(range.fill_cache, read_ahead);
+    iterator_ = bounded_->iterator.get();
     refused_ = scope.refused();
   }
+  // A failure may stay in an iterator, and so does its last value.
+  ~RocksCursor() override {
+    constexpr std::size_t kMaxKeptBytes = std::size_t{16} << 10;
+    if (!pooled_ || refused_ || !iterator_->status().ok()) return;
+    if (iterator_->Valid() && iterator_->value().size() > kMaxKeptBytes) return;
+    moment_->database().iterators().Return(std::move(bounded_));
+  }
+  RocksCursor(const RocksCursor&) = delete;
+  RocksCursor& operator=(const RocksCursor&) = delete;
   void Seek(std::string_view key) override {
     Move([&] { reverse_ ? SeekBelow(key) : iterator_->Seek(Slice(key)); });
     if (reverse_ && deferred_bytes_ != 0 && deferred_key_ == key) Next();
@@ -162,6 +174,20 @@ class RocksCursor : public RowCursor {
 
  private:
   bool non_blocking() const { return mode_ == ReadMode::kNonBlocking; }
+  bool RefreshIterator() {
+    if (!bounded_->iterator) return false;
+    if (!moment_->database().is_writable()) return true;
+    return bounded_->iterator->Refresh().ok();
+  }
+  void NewIterator(bool fill_cache, std::size_t read_ahead) {
+    rocksdb::ReadOptions options = moment_->options();
+    options.readahead_size = read_ahead;
+    options.fill_cache = fill_cache;
+    if (!bounded_->start.empty()) options.iterate_lower_bound = &bounded_->start_slice;
+    if (!bounded_->end.empty()) options.iterate_upper_bound = &bounded_->end_slice;
+    if (non_blocking()) options.max_skippable_internal_keys = kMaxSkippedRows;
+    bounded_->iterator.reset(moment_->database().db().NewIterator(options));
+  }
   template <class Step>
   void Run(const Step& step) {
     refused_ = refused_ || (non_blocking() && moment_->database().opens_blob_file());
@@ -194,11 +220,9 @@ class RocksCursor : public RowCursor {
   const ReadMode mode_;
   const bool reverse_;
   const bool defers_values_;
-  const std::string start_;
-  const std::string end_;
-  const rocksdb::Slice start_slice_;
-  const rocksdb::Slice end_slice_;
-  std::unique_ptr<rocksdb::Iterator> iterator_;  // refers to the members above
+  const bool pooled_;
+  std::unique_ptr<BoundedIterator> bounded_;
+  rocksdb::Iterator* iterator_ = nullptr;  // that of bounded_
   bool refused_ = false;            // a read would have blocked, so the position means nothing
   std::string deferred_key_;        // of the row, if its value is or was deferred; else empty
   std::size_t deferred_bytes_ = 0;  // unless it is 0, the iterator has failed at that row
