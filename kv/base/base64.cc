@@ -1,6 +1,6 @@
 #include "kv/base/base64.h"
 
-#include <algorithm>
+#include <array>
 #include <cstdint>
 
 namespace decree {
@@ -8,22 +8,30 @@ namespace {
 
 constexpr std::string_view kAlphabet =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+constexpr std::uint8_t kNoDigit = 64;
+constexpr auto kDigitOfByte = [] {
+  std::array<std::uint8_t, 256> digits{};
+  digits.fill(kNoDigit);
+  for (std::uint8_t digit = 0; digit < kNoDigit; ++digit) {
+    digits[static_cast<unsigned char>(kAlphabet[digit])] = digit;
+  }
+  return digits;
+}();
 
 }  // namespace
 
 std::string ToBase64(std::string_view bytes) {
-  std::string text;
-  text.reserve((bytes.size() + 2) / 3 * 4);
-  for (std::size_t i = 0; i < bytes.size(); i += 3) {
+  std::string text((bytes.size() + 2) / 3 * 4, '=');
+  char* out = text.data();
+  const auto encode = [&out](std::string_view three, std::size_t digits) {
     std::uint32_t group = 0;
-    const std::size_t size = std::min<std::size_t>(3, bytes.size() - i);
     for (std::size_t j = 0; j < 3; ++j) {
-      group = (group << 8) | (j < size ? static_cast<unsigned char>(bytes[i + j]) : 0u);
+      group = (group << 8) | (j + 1 < digits ? static_cast<unsigned char>(three[j]) : 0u);
     }
-    for (std::size_t j = 0; j < 4; ++j) {
-      text += j <= size ? kAlphabet[(group >> (18 - 6 * j)) & 63] : '=';
-    }
-  }
+    for (std::size_t j = 0; j < digits; ++j) *out++ = kAlphabet[(group >> (18 - 6 * j)) & 63];
+  };
+  for (; bytes.size() >= 3; bytes.remove_prefix(3)) encode(bytes, 4);
+  if (!bytes.empty()) encode(bytes, bytes.size() + 1);
   return text;
 }
 
@@ -35,9 +43,9 @@ std::optional<std::string> FromBase64(std::string_view text) {
   std::uint32_t group = 0;
   int bits = 0;
   for (const char c : text) {
-    const std::size_t digit = kAlphabet.find(c);
-    if (digit == std::string_view::npos) return std::nullopt;
-    group = (group << 6) | static_cast<std::uint32_t>(digit);
+    const std::uint8_t digit = kDigitOfByte[static_cast<unsigned char>(c)];
+    if (digit == kNoDigit) return std::nullopt;
+    group = (group << 6) | digit;
     bits += 6;
     if (bits < 8) continue;
     bits -= 8;

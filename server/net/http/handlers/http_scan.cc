@@ -89,17 +89,19 @@ Status SetParameter(const std::string& name, const std::string& value, ScanDraft
 }
 
 json::object PageJson(const KeyRange& range, const ScanResult& page) {
-  json::array items;
+  constexpr std::size_t kFieldsOfARow = 4;
+  const json::storage_ptr arena = json::make_shared_resource<json::monotonic_resource>();
+  json::array items(arena);
   items.reserve(page.rows.size());
   for (const ScanRow& row : page.rows) {
-    json::object item;
+    json::object item(kFieldsOfARow, arena);
     AddText(item, "key", row.key);
     if (!range.keys_only) AddText(item, "value", row.value);
     item["version"] = std::to_string(row.version);
     if (row.expires_at_ms != 0) item["expires_at"] = row.expires_at_ms;
     items.push_back(std::move(item));
   }
-  json::object answer;
+  json::object answer(arena);
   answer["items"] = std::move(items);
   answer["cursor"] = nullptr;
   if (!page.complete) {
