@@ -11,7 +11,7 @@ x-node: &node
 x-settings: &settings
   DECREE_INSECURE: "true"  # any container on this file's network has full access
   DECREE_JOIN: node1:4740,node2:4740,node3:4740
-  DECREE_SHARDS: "16"
+  DECREE_SHARDS: "16"  # so that a small store has replicas to move; omit it in production
   DECREE_MEMORY: 512MiB
 
 services:

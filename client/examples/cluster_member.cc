@@ -28,7 +28,6 @@ int main(int argc, char** argv) {
   options.listen = argv[2];
   options.join.assign(argv + 3, argv + argc);
   options.bootstrap_expect = argc - 3;
-  options.shards = decree::kAutoShards;
   const auto opened = decree::Node::Open(options);
   if (!Print(opened ? (*opened)->WaitReady(60s) : opened.error())) return 1;
   decree::Node& node = **opened;

@@ -96,8 +96,7 @@ int main(int argc, char** argv) {
   try {
     const auto source = OpenSource(argv[1]);
     const std::unique_ptr<rocksdb::Iterator> rows(source->NewIterator({}));
-    const auto node =
-        decree::Node::Open({.dirs = {argv[2]}, .shards = decree::kAutoShards}).value();
+    const auto node = decree::Node::Open({.dirs = {argv[2]}}).value();
     const std::size_t keys = Copy(*rows, node->client());
     if (!AreEqual(*rows, node->client())) {
       throw std::runtime_error("the store differs from the database; use a new directory");

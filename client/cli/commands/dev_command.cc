@@ -18,7 +18,7 @@ namespace {
 
 struct DevArgs {
   std::uint32_t nodes = 3;
-  std::uint32_t shards = 16;
+  std::uint32_t shards = kAutoShards;
   std::uint32_t port = 0;
   std::uint32_t http_port = 0;
   std::string data;
@@ -126,7 +126,7 @@ void AddDevCommand(CLI::App& app, Context& context) {
       ->transform([](const std::string& text) {
         return text == "auto" ? std::to_string(kAutoShards) : text;
       })
-      ->capture_default_str();
+      ->default_str("auto");
   dev->add_option("--port", args->port,
                   "Native port of the first node, such as 4740. The others take the next ones. By "
                   "default, free ports are chosen.")

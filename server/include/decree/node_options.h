@@ -72,7 +72,7 @@ struct NodeOptions {  // only `dirs` is needed
   // needs two open files; a node takes up to three quarters of the process's limit (ulimit -n) and
   // answers kImpossible where that is not enough. Raise it before Open for many shards.
   // kAutoShards: the store starts with one shard, and splits shards as it grows.
-  std::uint32_t shards = 64;
+  std::uint32_t shards = kAutoShards;
   std::uint32_t replicas = 3;
 
   std::string name = {};  // empty: "node-<id>"
