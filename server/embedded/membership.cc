@@ -38,14 +38,6 @@ class Departure {
   bool last() const { return last_; }
 
  private:
-  bool HoldsNoReplica() const {
-    const auto count = std::make_shared<std::promise<std::uint64_t>>();
-    std::future<std::uint64_t> known = count->get_future();
-    server_.core().Figures(
-        [count](const node::NodeFigures& figures) { count->set_value(figures.replicas); });
-    return known.wait_for(kControlPlaneTimeout) == std::future_status::ready && known.get() == 0;
-  }
-
   // Each step follows from the cluster's state, so none is lost with a placement leader.
   Status Step(const Client& client, milliseconds wait) {
     removed_ = server_.core().removed();
@@ -53,7 +45,7 @@ class Departure {
     const auto listed = bulk::CallAdmin(client, "GET", "nodes", nullptr, wait);
     // The last node may stop before its answer to the removal arrives. A cluster that still runs
     // forgets a silent, empty node by itself.
-    if (!listed) return at_stop_ && (drained_ || HoldsNoReplica()) ? Status() : listed.error();
+    if (!listed) return at_stop_ && drained_ ? Status() : listed.error();
     std::string state = "removed";  // an ephemeral node is then no longer listed
     std::uint32_t replicas = 0;
     bool has_peers = false;
@@ -63,8 +55,8 @@ class Departure {
         state = its_state;
         replicas = bulk::NumberField(node, "replicas");
       } else {
-        const bool is_gone = its_state == "dead" && node.at("ephemeral") == true;
-        has_peers = has_peers || (its_state != "removed" && !is_gone);
+        // A dead one may only have lost sight of the placement group, and needs it to leave.
+        has_peers = has_peers || its_state != "removed";
       }
     }
     removed_ = state == "removed";
@@ -98,7 +90,7 @@ class Departure {
   const bool at_stop_;
   const std::shared_ptr<NodeGate> gate_ = std::make_shared<NodeGate>();
   bool draining_ = false;
-  bool drained_ = false;  // it may not have deleted its replicas yet
+  bool drained_ = false;
   bool removed_ = false;
   bool last_ = false;
 };

@@ -279,3 +279,17 @@ def test_checks_follow_single_replicas_through_splits_and_moves(cluster):
             finished.set()
         for checker in checkers:
             checker.result()
+
+
+def test_a_new_store_splits_by_default_and_an_old_one_keeps_its_layout(cluster):
+    def layout(node):
+        return (node.get_json("/v1/admin/cluster")["shards"],
+                node.get_json("/v1/admin/settings")["split"])
+
+    new = cluster.new_node().start()
+    expect(layout(new) == (1, "on"), f"{layout(new)}")
+    old = cluster.first(64)
+    expect(layout(old) == (64, "off"), f"{layout(old)}")
+    old.terminate()
+    old.flags.clear()
+    expect(layout(old.start()) == (64, "off"), f"{layout(old)}")

@@ -103,14 +103,14 @@ def test_of_ephemeral_nodes_that_all_stop_one_keeps_the_store(cluster):
     expect(count == {"count": 20}, f"{count}")
 
 
-def test_an_ephemeral_node_without_replicas_outlasts_its_cluster(cluster):
-    """The last node may stop before the one that it removed has got the answer."""
-    first = cluster.first(2)
-    empty = cluster.join("--ephemeral", "--leave-timeout", "30s")
-    expect(first.call("POST", "/v1/admin/nodes/2:drain").status == 202, "the drain was refused")
-    wait_until("it is drained", lambda: listed(first)[1]["state"] == "drained", 60)
-    first.terminate()
-    stop_together([empty])
+def test_the_last_ephemeral_node_waits_until_a_silent_one_is_forgotten(cluster):
+    *nodes, silent = cluster.of(4, 2, "--ephemeral", "--leave-timeout", "90s")
+    silent.kill()
+    wait_until("it is dead", lambda: "dead" in [node["state"] for node in listed(nodes[0])]
+               or len(listed(nodes[0])) == 3, 60)
+    stop_together(nodes)
+    [last] = [node for node in nodes if "hold the whole store" in node.log()]
+    expect(len(listed(last.start())) == 1, f"{listed(last)}")
 
 
 def test_ephemeral_nodes_that_all_stop_make_a_last_backup(cluster):

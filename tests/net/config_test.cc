@@ -55,7 +55,7 @@ TEST_F(ConfigTest, DataAloneIsEnough) {
   EXPECT_EQ(server.dirs, std::vector<std::string>{"/d"});
   EXPECT_EQ(server.listen, "127.0.0.1:4740");
   EXPECT_EQ(server.http, "127.0.0.1:4780");
-  EXPECT_EQ(server.shards, 64u);
+  EXPECT_EQ(server.shards, kAutoShards);
   EXPECT_EQ(server.replicas, 3u);
   EXPECT_TRUE(server.join.empty());
   EXPECT_FALSE(server.insecure);

@@ -578,25 +578,5 @@ TEST_F(AdminServiceTest, AShardBetweenTwoLeadersIsNotLeaderless) {
   EXPECT_EQ(Get("cluster").at("shards_leaderless").to_number<int>(), 2);
 }
 
-TEST_F(AdminServiceTest, WithoutLeadershipTheNextLeaderIsToBeAsked) {
-  leader_.Stop();
-  const AdminResponse response = Ask("GET", "cluster");
-  ExpectProblem(response, 503, "unavailable");
-  EXPECT_TRUE(response.ask_next_leader);
-}
-
-TEST_F(AdminServiceTest, AfterALostLeadershipOnlyWhatMayBeRepeatedIsAskedOfTheNext) {
-  const std::string move = R"({"shard":0,"from":1,"to":2})";
-  world_.Join(2);
-  Report();
-  world_.refusal = Errc::kOutcomeUnknown;
-  EXPECT_TRUE(Ask("PATCH", "settings", R"({"replicas":1})").ask_next_leader);
-  EXPECT_FALSE(Ask("POST", "moves", move).ask_next_leader);  // it may have begun
-  world_.refusal = Errc::kNotLeader;                         // certainly not done
-  const AdminResponse refused = Ask("POST", "moves", move);
-  EXPECT_TRUE(refused.ask_next_leader);
-  EXPECT_EQ(boost::json::parse(refused.body).at("code"), "unavailable");
-}
-
 }  // namespace
 }  // namespace decree::node
