@@ -238,6 +238,10 @@ std::string PlacementState::DrainProblem(const std::set<NodeId>& leaving) const 
                        [](const DiskRecord& disk) { return disk.takes_replicas(); });
   };
   const auto left = static_cast<std::size_t>(std::count_if(nodes_.begin(), nodes_.end(), stays));
+  // Of ephemeral nodes that stop together, one must stay, even if it has no replica yet.
+  if (left == 0 && AreEphemeral(leaving)) {
+    return "no other node is up: its copies have nowhere to go";
+  }
   const auto problem = [&](const std::string& name, ShardId shard_id) -> std::string {
     const ShardRecord& shard = *Shard(shard_id);
     const auto& replicas = shard.entry.replicas;

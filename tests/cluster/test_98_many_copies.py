@@ -103,6 +103,15 @@ def test_of_ephemeral_nodes_that_all_stop_one_keeps_the_store(cluster):
     expect(count == {"count": 20}, f"{count}")
 
 
+def test_an_empty_ephemeral_node_stays_for_the_replicas_of_those_that_leave(cluster):
+    first = cluster.first(2, "--ephemeral")
+    first.set(rebalance="off", repair="off", drain="off")
+    cluster.join("--ephemeral")
+    wait_until("both are ephemeral", lambda: all(node["ephemeral"] for node in listed(first)), 60)
+    statuses = [first.call("POST", f"/v1/admin/nodes/{node}:drain").status for node in (1, 2)]
+    expect(statuses == [202, 422], f"{statuses}")
+
+
 def test_the_last_ephemeral_node_waits_until_a_silent_one_is_forgotten(cluster):
     *nodes, silent = cluster.of(4, 2, "--ephemeral", "--leave-timeout", "90s")
     silent.kill()
