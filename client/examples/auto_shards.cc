@@ -24,7 +24,7 @@ bool AddNode(const std::string& directory, Nodes& nodes) {
   decree::NodeOptions options;
   options.dirs = {directory + "/node" + std::to_string(nodes.size() + 1)};
   options.listen = "127.0.0.1:0";  // the kernel chooses the port
-  options.replicas = 1;  // so that the balancer spreads the shards over the nodes
+  options.replicas = 1;            // so that the balancer spreads the shards over the nodes
   if (!nodes.empty()) options.join = {"127.0.0.1:" + std::to_string(nodes[0]->rpc_port())};
   auto node = decree::Node::Open(options);
   if (!node) {
