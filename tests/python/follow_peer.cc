@@ -6,6 +6,7 @@
 #include <sstream>
 #include <string>
 #include <thread>
+#include <tuple>
 #include <utility>
 
 #include "decree/client.h"
@@ -71,6 +72,8 @@ class Peer {
           if (std::string line; first) {
             std::cout << value << '\n' << std::flush;
             std::getline(std::cin, line);
+            // A call may fail if it begins before the client has seen its connection close.
+            std::ignore = db_.Get(key, {.timeout = kPatience});
           }
           transaction.Put(key + "-copy", value);
           return decree::Status();
