@@ -47,11 +47,12 @@ class Load(Threads):
     read must see the last acknowledged value, or one of unknown outcome.
     """
 
-    def __init__(self, cluster, threads=4, keys=50, prefix="load"):
+    def __init__(self, cluster, threads=4, keys=50, prefix="load", query=""):
         super().__init__(threads)
         self.cluster = cluster
         self.keys = keys
         self.prefix = prefix  # two loads of one cluster do not share keys
+        self.query = query
         self.possible = {}  # key -> values that a read may show
         self.open_outcomes = {}  # key -> values that may still arrive at any later time
         self.acknowledged = 0
@@ -109,7 +110,7 @@ class Load(Threads):
             connection = http.client.HTTPConnection("127.0.0.1", port, timeout=10)
             connections[port] = connection
         try:
-            connection.request(method, target, body=body)
+            connection.request(method, target + self.query, body=body)
             response = connection.getresponse()
             return response.status, response.read()
         except ConnectionRefusedError:  # killed a moment ago: certainly not sent
