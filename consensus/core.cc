@@ -84,6 +84,8 @@ void Replica::Core::Dispatch(const Member& from, Message& message) {
                  [&](ReadLeaseGrant& m) { OnReadLeaseGrant(from, m); },
                  [&](ReadLeaseRevoke& m) { OnReadLeaseRevoke(from, m); },
                  [&](ReadLeaseRelease& m) { OnReadLeaseRelease(from, m); },
+                 [&](ReadIndexRequest& m) { OnReadIndexRequest(from, m); },
+                 [&](ReadIndexReply& m) { OnReadIndexReply(from, m); },
              },
              message);
 }
@@ -91,6 +93,7 @@ void Replica::Core::Dispatch(const Member& from, Message& message) {
 void Replica::Core::Tick(Instant now) {
   now_ = now;
   if (lead_.holders.Expire(now)) CountVotes();
+  ExpireReadIndexRequests();
   switch (role_) {
     case Role::kLeader:
       LeaderTick();
@@ -125,7 +128,7 @@ Output Replica::Core::TakeOutput() {
   EmitChosen();
   AttachPersist();
   RouteReplies();
-  out_.wake_at = NextWake();
+  out_.wake_at = std::min(NextWake(), ReadIndexDeadline());
   return std::exchange(out_, Output{});
 }
 

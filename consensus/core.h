@@ -33,6 +33,10 @@ class Replica::Core {
   // ---- reads.cc ----
   void RequestRead(Instant now, ReadId id);
 
+  // ---- read_index.cc ----
+  const Member* ReadIndexSource() const;
+  void RequestReadIndex(Instant now, ReadId id);
+
   // ---- transfer.cc ----
   void TransferLeadership(Instant now, ReplicaId target);
 
@@ -199,6 +203,13 @@ class Replica::Core {
   void ReleaseReads();
   void FailReads();
   void PostponeReads();
+
+  // ---- read_index.cc ----
+  bool TwoAreAQuorum() const;
+  void OnReadIndexRequest(const Member& from, const ReadIndexRequest& m);
+  void OnReadIndexReply(const Member& from, const ReadIndexReply& m);
+  Instant ReadIndexDeadline() const;
+  void ExpireReadIndexRequests();
 
   // ---- lease.cc ----
   bool LeasesOn() const { return options_.leases && options_.lease < options_.election_min; }

@@ -178,6 +178,13 @@ struct ConfirmedRead {
   DECREE_FIELDS(id, index)
 };
 
+struct OpenReadIndex {
+  ReadId id = 0;
+  std::uint64_t number = 0;  // of its ReadIndexRequest
+  Instant deadline;
+  DECREE_FIELDS(id, number, deadline.ns)
+};
+
 struct ReadState {
   std::vector<ReadId> waiting;           // for a round that begins after they came
   std::vector<ReadId> in_round;          // for the answers to `round`
@@ -185,7 +192,9 @@ struct ReadState {
   std::uint64_t round = 0;               // 0: none in flight
   Slot index;
   Instant ask_all_at = kNever;  // unless the nearest voters have answered `round` by then
-  DECREE_FIELDS(waiting, in_round, confirmed, round, index, ask_all_at.ns)
+  std::vector<OpenReadIndex> requests;  // that it has sent as a follower, oldest first
+  std::uint64_t last_request = 0;
+  DECREE_FIELDS(waiting, in_round, confirmed, round, index, ask_all_at.ns, requests, last_request)
 };
 
 }  // namespace decree::consensus

@@ -152,9 +152,24 @@ struct ReadLeaseRelease {
   DECREE_FIELDS(ballot, released)
 };
 
-using Message = std::variant<PreVote, PreVoteReply, Prepare, Promise, Accept, Accepted, Heartbeat,
-                             HeartbeatReply, Learn, Learned, Sealed, TransferNow, ReadLeaseRequest,
-                             ReadLeaseGrant, ReadLeaseRevoke, ReadLeaseRelease>;
+// The messages of reads at a follower (read_index.cc), from format level 8 on.
+struct ReadIndexRequest {
+  Ballot ballot;                  // the follower's promise
+  std::uint64_t incarnation = 0;  // as in FollowerTime
+  std::uint64_t number = 0;       // unique in that incarnation
+  DECREE_FIELDS(ballot, incarnation, number)
+};
+struct ReadIndexReply {
+  ReadIndexRequest request;
+  std::optional<Slot> index = {};  // none: refused
+  DECREE_FIELDS(request, index)
+};
+
+using Message =
+    std::variant<PreVote, PreVoteReply, Prepare, Promise, Accept, Accepted, Heartbeat,
+                 HeartbeatReply, Learn, Learned, Sealed, TransferNow, ReadLeaseRequest,
+                 ReadLeaseGrant, ReadLeaseRevoke, ReadLeaseRelease, ReadIndexRequest,
+                 ReadIndexReply>;
 
 // A message with its addresses: what peers exchange (FrameType::kConsensus holds a sequence).
 struct Envelope {

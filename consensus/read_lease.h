@@ -27,6 +27,7 @@ class ReadLease {
   void OnGrant(const ReadLeaseGrant& grant, Instant now);
   // Ends the lease, and voids all requests so far.
   ReadLeaseRelease Release(const Ballot& ballot, Instant now);
+  std::uint64_t incarnation() const { return incarnation_; }
   Instant Until(const Ballot& ballot) const { return ballot == ballot_ ? until_ : Instant{}; }
 
  private:

@@ -29,6 +29,8 @@ ProposeResult Replica::Propose(Instant now, Decree decree) {
 void Replica::HoldProposals() { core_->HoldProposals(); }
 void Replica::ResumeProposals() { core_->ResumeProposals(); }
 void Replica::RequestRead(Instant now, ReadId id) { core_->RequestRead(now, id); }
+void Replica::RequestReadIndex(Instant now, ReadId id) { core_->RequestReadIndex(now, id); }
+const Member* Replica::ReadIndexSource() const { return core_->ReadIndexSource(); }
 void Replica::TransferLeadership(Instant now, ReplicaId target) {
   core_->TransferLeadership(now, target);
 }

@@ -84,6 +84,8 @@ class Replica {
   void HoldProposals();
   void ResumeProposals();
   void RequestRead(Instant now, ReadId id);  // linearizable: answered in Output::reads
+  // The same at a follower, which asks ReadIndexSource. The read fails if there is none.
+  void RequestReadIndex(Instant now, ReadId id);
   void TransferLeadership(Instant now, ReplicaId target);
   // While it is wanted, a voter requests a read lease at each heartbeat. False releases the lease.
   void WantReadLease(Instant now, bool wanted);
@@ -136,6 +138,8 @@ class Replica {
   // may answer a read that no unapplied slot up to there affects. Readers must see both values
   // before any output is sent.
   std::optional<Instant> ReadLeaseUntil() const;
+  // Of a follower among three voters: the leader of its promise. Otherwise null.
+  const Member* ReadIndexSource() const;
   Slot received() const;
   const Decree& ReceivedAt(Slot slot) const;  // above applied and <= received
   // Of a leader: the last slot that had a quorum and still waited for the holder of a read lease.

@@ -50,6 +50,8 @@
       "the old leader begins the new epoch on the promises of the old one (step 10)")             \
   BUG(READ_OF_OLD_ROUND, "reads", "consensus/reads.cc",                                           \
       "a read counts answers to rounds that began before it")                                     \
+  BUG(READ_INDEX_NOT_AWAITED, "reads", "consensus/read_index.cc",                                 \
+      "a follower reads although it lacks slots up to the read index")                            \
   BUG(READ_BEFORE_BARRIER, "reads", "consensus/reads.cc",                                         \
       "a new leader reads before its own barrier is chosen")                                      \
   BUG(REMOVED_MEMBER_SERVES_READS, "reads", "server/node/read/read_queue.cc",                     \

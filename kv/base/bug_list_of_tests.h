@@ -247,6 +247,12 @@
       "a restart with a shorter lease does not outwait the longer ones before it (C7)")           \
   BUG(TIME_JUMP_IGNORES_CACHES, "test", "server/node/context/cache_holders.cc",                    \
       "a jump of the time changes a key that a client still serves (C8)")                         \
+  BUG(READ_INDEX_BEFORE_BARRIER, "test", "consensus/read_index.cc",                               \
+      "a new leader names a read index before its own barrier is chosen")                         \
+  BUG(READ_INDEX_SURVIVES_RESTART, "test", "consensus/read_index.cc",                             \
+      "a follower takes the read index that it asked for before its restart")                     \
+  BUG(READ_INDEX_WITHOUT_A_QUORUM, "test", "consensus/read_index.cc",                             \
+      "a follower and the leader confirm a read, although they are two of five")                  \
   BUG(ANSWERED_BEFORE_PUBLISHED, "test", "server/node/worker/kv_shard.cc",                        \
       "a write is answered before other threads can read it")                                     \
   BUG(TTL_IF_NEW_RENEWED, "test", "kv/txn/batch.cc",                                              \

@@ -82,6 +82,11 @@ void BareHost::Read(Instant now, ReadId id) {
   TakeOutput(now);
 }
 
+void BareHost::ReadByIndex(Instant now, ReadId id) {
+  replica_->RequestReadIndex(now, id);
+  TakeOutput(now);
+}
+
 void BareHost::Wake(Instant now) {
   replica_->Wake(now);
   TakeOutput(now);

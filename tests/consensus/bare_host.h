@@ -56,6 +56,7 @@ class BareHost {
   void Receive(Instant now, const Member& from, const Message& message);
   ProposeResult Propose(Instant now, const Decree& decree);
   void Read(Instant now, ReadId id);
+  void ReadByIndex(Instant now, ReadId id);
   void Transfer(Instant now, ReplicaId target);
   void Wake(Instant now);
   bool CompleteWrite(Instant now);  // the oldest one; false: none

@@ -88,6 +88,12 @@ std::string Of(const ReadLeaseRevoke& m) { return "ReadLeaseRevoke " + ToString(
 std::string Of(const ReadLeaseRelease& m) {
   return "ReadLeaseRelease " + ToString(m.ballot) + Of(m.released);
 }
+std::string Of(const ReadIndexRequest& m) {
+  return "ReadIndexRequest " + ToString(m.ballot) + " number " + std::to_string(m.number);
+}
+std::string Of(const ReadIndexReply& m) {
+  return "ReadIndexReply " + (m.index ? ToString(*m.index) : "refused") + " to " + Of(m.request);
+}
 
 }  // namespace
 

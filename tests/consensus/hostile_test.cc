@@ -88,7 +88,7 @@ class Garbage {
   Message AMessage() {
     const Ballot ballot = ABallot();
     const FollowerTime time{Number(), static_cast<std::int64_t>(Number())};
-    switch (random_.Below(16)) {
+    switch (random_.Below(18)) {
       case 0:
         return PreVote{ballot};
       case 1:
@@ -126,6 +126,10 @@ class Garbage {
         return ReadLeaseRevoke{ballot};
       case 14:
         return ReadLeaseRelease{ballot, time};
+      case 15:
+        return ReadIndexRequest{ballot, Number(), Number()};
+      case 16:
+        return ReadIndexReply{{ballot, Number(), Number()}, ASlot()};
       default:
         return TransferNow{ballot};
     }

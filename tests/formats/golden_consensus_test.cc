@@ -58,10 +58,24 @@ TEST(GoldenConsensusTest, ReadLeasesKeepTheirEncoding) {
   }
 }
 
+std::vector<std::pair<std::string, Message>> ReadIndexMessages() {
+  const consensus::ReadIndexRequest request{SomeBallot(), 77, 5};
+  return {{"ReadIndexRequest", request},
+          {"ReadIndexReply", consensus::ReadIndexReply{request, Slot{9}}}};
+}
+
+TEST(GoldenConsensusTest, ReadIndexesKeepTheirEncoding) {
+  GoldenFile file("read_index.txt", DECREE_TESTDATA "/formats/v8");
+  for (const auto& [name, message] : ReadIndexMessages()) {
+    file.Says(name, Envelope{ShardId{3}, SomeMember(1), SomeMember(2), message});
+  }
+}
+
 TEST(GoldenConsensusTest, ReplicasOfBothReleasesUnderstandEachOther) {
   GoldenFile file("consensus.txt");
   const auto messages = SomeMessages();
-  EXPECT_EQ(messages.size() + ReadLeaseMessages().size(), std::variant_size_v<Message>)
+  EXPECT_EQ(messages.size() + ReadLeaseMessages().size() + ReadIndexMessages().size(),
+            std::variant_size_v<Message>)
       << "a kind of message is not recorded";
   for (const auto& [name, message] : messages) {
     file.Says(name, Envelope{ShardId{3}, SomeMember(1), SomeMember(2), message});

@@ -201,6 +201,11 @@ bool Step::Propose(const Decree& decree) {
 }
 
 bool Step::Read() {
+  if (world_.scope.follower_reads) {
+    const bool asks = local.replica.ReadIndexSource() != nullptr;
+    if (asks) Guard([&] { local.replica.RequestReadIndex(now_, 1); });
+    return asks;
+  }
   const bool leads = local.replica.role() == Role::kLeader;
   if (leads) Guard([&] { local.replica.RequestRead(now_, 1); });
   return leads;

@@ -293,7 +293,7 @@ const std::vector<Model::Number>& Model::OwnSteps(Number local) {
         events.push_back({EventKind::kDecree, i});
       }
     }
-    if (leads && scope.reads > 0) events.push_back({EventKind::kRead, 0});
+    if (leads != scope.follower_reads && scope.reads > 0) events.push_back({EventKind::kRead, 0});
     if (leads && scope.beats > 0) events.push_back({EventKind::kBeat, 0});
     if (leads && scope.transfers > 0 && !here.replica.HandingOver()) {
       for (const Member& voter : here.replica.config().voters) {

@@ -82,6 +82,9 @@ std::vector<Message> Shaped(const Outgoing& out, const Replica& from, const Scop
                         [](const Accepted& m) { return Acknowledgement(m); },
                         [&](const Heartbeat& m) { return Beat(m, to_voter, scope); },
                         [&](const HeartbeatReply& m) { return Answer(m, scope); },
+                        [](const ReadIndexReply& m) {
+                          return m.index ? std::vector<Message>{m} : std::vector<Message>{};
+                        },
                         [](const auto& m) { return std::vector<Message>{m}; },
                     },
                     out.message);
@@ -131,6 +134,7 @@ bool IsDead(const Packet& packet, const Local& to, const Floor& floor) {
           [&](const ReadLeaseRelease& m) { return OwnerIsThrough(m.ballot, to, floor); },
           [&](const ReadLeaseGrant& m) { return PastBallot(m.ballot, floor); },
           [&](const ReadLeaseRevoke& m) { return PastBallot(m.ballot, floor); },
+          [&](const ReadIndexRequest& m) { return OwnerIsThrough(m.ballot, to, floor); },
           [](const auto&) { return false; },
       },
       packet.message);

@@ -5,7 +5,7 @@
 namespace decree::consensus::model {
 namespace {
 
-std::vector<PlantedCase> WithReadLeases(std::vector<PlantedCase> cases) {
+std::vector<PlantedCase> WithFollowerReads(std::vector<PlantedCase> cases) {
   const auto add = [&](const char* bug, const char* scope, std::uint64_t bound = 60'000) {
     cases.push_back({.bug = bug, .scope = scope, .bound = bound, .violation = "a stale holder:"});
   };
@@ -13,6 +13,10 @@ std::vector<PlantedCase> WithReadLeases(std::vector<PlantedCase> cases) {
                    .scope = "transfer",
                    .bound = 20'000,
                    .violation = "INV-11"});
+  for (const char* bug : {"READ_INDEX_BEFORE_BARRIER", "READ_INDEX_NOT_AWAITED"}) {
+    cases.push_back(
+        {.bug = bug, .scope = "follower-read", .bound = 300'000, .violation = "a stale read:"});
+  }
   add("COMMIT_IGNORES_HOLDERS", "holder");
   add("READ_LEASE_IGNORES_FENCE", "holder-release");
   add("READ_LEASE_FROM_GRANT", "holder");
@@ -30,7 +34,7 @@ std::vector<PlantedCase> WithReadLeases(std::vector<PlantedCase> cases) {
 }  // namespace
 
 const std::vector<PlantedCase>& PlantedCases() {
-  static const std::vector<PlantedCase> cases = WithReadLeases({
+  static const std::vector<PlantedCase> cases = WithFollowerReads({
       {.bug = "REPLY_BEFORE_FSYNC", .scope = "paxos-2", .bound = 1'000, .violation = "INV-16"},
       {.bug = "PROMISE_NOT_PERSISTED", .scope = "paxos-2", .bound = 1'000, .violation = "INV-16"},
       {.bug = "OWN_VOTE_BEFORE_FSYNC", .scope = "disk", .bound = 1'000, .violation = "INV-10"},

@@ -30,6 +30,7 @@ struct Scope {
   bool empty_learner = false;  // learners begin without rows: a snapshot is their first word
   unsigned crashes = 0;        // each may hit any replica
   unsigned reads = 0;
+  bool follower_reads = false;  // the reads are asked of followers instead of leaders
   unsigned ticks = 0;        // how often time passes
   unsigned lease_ticks = 1;  // the length of a lease
   unsigned lags = 0;         // how often time passes for all clocks but one

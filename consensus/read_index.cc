@@ -1,0 +1,79 @@
+// Reads at a follower. Of three voters, it and the leader are a quorum. It names its promise after
+// the read has arrived, and the leader answers only while it leads that ballot. So no later ballot
+// had chosen anything when the read began, and the leader's `chosen` is the read index.
+#include <algorithm>
+#include <vector>
+
+#include "consensus/core.h"
+#include "kv/base/bug.h"
+#include "kv/base/check.h"
+#include "kv/base/mark.h"
+
+namespace decree::consensus {
+
+bool Replica::Core::TwoAreAQuorum() const {
+  return config_.QuorumSize() == 2 || DECREE_BUG(READ_INDEX_WITHOUT_A_QUORUM);
+}
+
+const Member* Replica::Core::ReadIndexSource() const {
+  const bool may = role_ == Role::kFollower && SelfVotes() && TwoAreAQuorum() &&
+                   promised_.epoch == config_.epoch && promised_.replica != self_;
+  return may ? config_.Find(promised_.replica) : nullptr;
+}
+
+// Requests overlap, so that a read never waits for more than one round trip.
+void Replica::Core::RequestReadIndex(Instant now, ReadId id) {
+  Wake(now);
+  const Member* leader = ReadIndexSource();
+  if (leader == nullptr) return out_.reads.push_back({id, false});
+  const ReadIndexRequest request{promised_, read_lease_.incarnation(), ++reads_.last_request};
+  reads_.requests.push_back({id, request.number, now + options_.election_min});
+  Send(*leader, request);
+}
+
+void Replica::Core::OnReadIndexRequest(const Member& from, const ReadIndexRequest& m) {
+  const bool leads = role_ == Role::kLeader && m.ballot == lead_.ballot;
+  const bool knows_index = (Ready() || DECREE_BUG(READ_INDEX_BEFORE_BARRIER)) && !lead_.sealing;
+  ReadIndexReply reply{.request = m};
+  if (leads && knows_index && FromVoter(from) && TwoAreAQuorum()) {
+    NoteActivity();
+    reply.index = chosen_;
+  }
+  Send(from, reply);
+}
+
+// The leader's Accepts normally arrive before its reply. A follower that lacks some could take long
+// to catch up, so it leaves the read to the leader.
+void Replica::Core::OnReadIndexReply(const Member& from, const ReadIndexReply& m) {
+  const bool of_this_life =
+      m.request.incarnation == read_lease_.incarnation() || DECREE_BUG(READ_INDEX_SURVIVES_RESTART);
+  const auto open = std::ranges::find(reads_.requests, m.request.number, &OpenReadIndex::number);
+  if (!of_this_life || open == reads_.requests.end()) return;
+  const ReadId id = open->id;
+  reads_.requests.erase(open);
+  if (m.index && role_ == Role::kFollower && m.request.ballot == promised_) {
+    NoteLeaderChosen(from, promised_, *m.index, false);
+  }
+  if (!m.index || (chosen_ < *m.index && !DECREE_BUG(READ_INDEX_NOT_AWAITED))) {
+    SOMETIMES(consensus_read_index_refused);
+    return out_.reads.push_back({id, false});
+  }
+  SOMETIMES(consensus_read_by_index);
+  reads_.confirmed.push_back({id, std::min(chosen_, *m.index)});
+  ReleaseReads();
+}
+
+Instant Replica::Core::ReadIndexDeadline() const {
+  return reads_.requests.empty() ? kNever : reads_.requests.front().deadline;
+}
+
+void Replica::Core::ExpireReadIndexRequests() {
+  while (now_ >= ReadIndexDeadline()) {
+    DECREE_CHECK(!reads_.requests.empty());
+    SOMETIMES(consensus_read_index_timed_out);
+    out_.reads.push_back({reads_.requests.front().id, false});
+    reads_.requests.erase(reads_.requests.begin());
+  }
+}
+
+}  // namespace decree::consensus
