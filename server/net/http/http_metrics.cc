@@ -183,7 +183,7 @@ void Add(Text& text, const node::HostTimes& times) {
               "Elections won by replicas on this node, including leadership transfers.");
   text.Sample("decree_elections_won_total", std::to_string(times.elections_won));
   text.Family("decree_follower_reads_total", "counter",
-              "Linearizable reads that followers on this node answered under a read lease.");
+              "Linearizable reads that followers on this node answered.");
   text.Sample("decree_follower_reads_total", std::to_string(times.follower_reads));
   text.Family("decree_read_lease_waits_total", "counter",
               "Writes that had a quorum and still waited for the holder of a read lease.");

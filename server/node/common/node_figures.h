@@ -43,7 +43,7 @@ struct HostTimes {
   std::uint64_t repeated_snapshots = 0;
   std::uint64_t repaired_replicas = 0;
   std::uint64_t forwarded = 0;       // calls to other nodes, for the clients of this one
-  std::uint64_t follower_reads = 0;  // linearizable ones, answered under a read lease
+  std::uint64_t follower_reads = 0;  // linearizable ones, answered by a follower
   std::uint64_t writes_delayed_by_holders = 0;
   std::uint64_t cache_revocations = 0;
   std::uint64_t cache_waits = 0;  // of writes, for a revocation

@@ -61,6 +61,7 @@ class HostEnv {
   DiskHealth& disk_health(const store::Disk& disk) { return state_.disk_health.at(&disk); }
   LocalShard* local_shard(ShardId shard) { return state_.local_shards.Find(shard); }  // or null
   bool follower_reads() const { return state_.follower_reads && config().consensus.leases; }
+  bool uses_read_index() const { return state_.follower_reads && format_level() >= kFormatLevel8; }
   void OnClientRequest(Instant now, bool bulk) {
     state_.clients->OnRequest(now);
     if (!bulk) state_.non_bulk_clients.OnRequest(now);
@@ -82,6 +83,10 @@ class HostEnv {
     const auto found = peers_.find(node);
     if (found == peers_.end() || DECREE_BUG(CUT_LINK_NOT_BYPASSED)) return {};
     return found->second->link().relay;
+  }
+  // Only a forwarded read can go around a bad link.
+  bool MayRequestReadIndex(NodeId leader) {
+    return leader && uses_read_index() && !RelayFor(leader) && !peer(leader).link().impaired;
   }
   void SetPeers(PeerHealthTable peers) { peers_ = std::move(peers); }
   PurgeBudget& purge_budget() { return purge_budget_; }

@@ -53,6 +53,7 @@ struct ReadState {
   WallMs first_expiry = 0;  // a lower bound; kNoExpiry if no key has a TTL
 
   bool leads = false;
+  NodeId read_index_source;                // that a follower can ask instead of a lease; 0: none
   Instant lease_until;                     // of the leader's lease, or of a follower's read lease
   std::optional<std::int64_t> clock_base;  // the ClockBase of replicated time, if it is known
   // These three are valid only under the lease.

@@ -42,6 +42,9 @@ void ReadPublisher::Publish() {
   state_.first_expiry = kv_.FirstExpiry();
   state_.leads = replica_.role() == consensus::Role::kLeader;
   state_.clock_base = clock_.Base();
+  const consensus::Member* source = replica_.leader() ? replica_.ReadIndexSource() : nullptr;
+  const bool keeps_up = replica_.chosen().value <= facts.applied.value + kMaxUnappliedSlots;
+  state_.read_index_source = source != nullptr && keeps_up ? source->node : NodeId();
   UpdateLease();
   if (LocalShard* local = shard()) local->Publish(state_);
 }
@@ -100,6 +103,7 @@ void ReadPublisher::UpdateLocks() {
 }
 
 void ReadPublisher::Withdraw() {
+  state_.read_index_source = {};
   state_.lease_until = {};
   if (LocalShard* local = shard()) local->Withdraw(*state_.rows);
 }
@@ -109,7 +113,7 @@ bool ReadPublisher::HasReaders() const {
 }
 
 std::uint64_t ReadPublisher::local_reads() const {
-  return reads_while_wanted_ + (shard() != nullptr ? shard()->reads(ReadPath::kStale) : 0);
+  return staying_reads_ + (shard() != nullptr ? shard()->reads(ReadPath::kStale) : 0);
 }
 
 // A leader keeps count too, so that it asks for a lease as soon as it follows.
@@ -126,7 +130,8 @@ bool ReadPublisher::UpdateDemand(std::uint64_t writes, bool damaged) {
       demand_.Update(context_.Now(), reads, writes - before.writes) && replicated && !damaged &&
       context_.env().follower_reads() && !state_.rows->DiskFull() &&
       context_.disk_health().AllowsLease(context_.config().consensus, context_.Now());
-  if (wanted) reads_while_wanted_ += reads;
+  const bool by_index = replica_.config().QuorumSize() == 2 && context_.env().uses_read_index();
+  if (wanted || by_index) staying_reads_ += reads;
   if (std::exchange(wants_lease_, wanted) == wanted) return false;
   replica_.WantReadLease(context_.Now(), wanted);
   return true;

@@ -72,7 +72,7 @@ class ReadPublisher {
   ReadLeaseDemand demand_;
   std::optional<Totals> counted_;
   bool wants_lease_ = false;
-  std::uint64_t reads_while_wanted_ = 0;
+  std::uint64_t staying_reads_ = 0;
 };
 
 }  // namespace decree::node

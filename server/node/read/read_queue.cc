@@ -57,8 +57,10 @@ txn::AccessSet ReadSetOf(const ReplicaRead& read) {
 bool ReadQueue::IsCurrent(Instant arrived) {
   const WallMs first_expiry = kv_.FirstExpiry();
   if (first_expiry == store::kNoExpiry || DECREE_BUG(READ_BY_OLD_TIME)) return true;
-  if (!replica_.ReadyLeader() || !clock_.Start()) return false;
-  clock_.Time();  // which adjusts the base
+  if (replica_.role() != consensus::Role::kFollower) {
+    if (!replica_.ReadyLeader() || !clock_.Start()) return false;
+    clock_.Time();  // which adjusts the base
+  }
   return IsTimeRecent(kv_.facts().time_ms, first_expiry, clock_.Base(), arrived);
 }
 
@@ -90,9 +92,13 @@ void ReadQueue::ExecuteWhenReady(const Request& request, RpcReply&& reply, Durat
     awaiting_time_.push_back({std::move(read), std::move(reply), arrived});
     return loop_.Mark();
   }
-  if (locks_.idle()) return executor_.Execute(rows_, request, std::move(reply));
-  txn::AccessSet access = ReadSetOf(request);
-  if (!locks_.BlocksRead(access)) return executor_.Execute(rows_, request, std::move(reply));
+  txn::AccessSet access = locks_.idle() ? txn::AccessSet() : ReadSetOf(request);
+  if (locks_.idle() || !locks_.BlocksRead(access)) {
+    CountFollowerRead();
+    return executor_.Execute(rows_, request, std::move(reply));
+  }
+  // Only the leader can resolve a lock whose coordinator is gone.
+  if (!context_.is_leader()) return reply(loop_.Redirect());
   // The commit that frees the lock may have been stamped before a pause.
   auto read = [this, request, timeout, arrived](RpcReply&& to) {
     if (IsCurrentFor(request, arrived)) return executor_.Execute(rows_, request, std::move(to));
@@ -125,13 +131,21 @@ void ReadQueue::Submit(Consistency consistency, Request&& request, RpcReply&& re
   }
   const Instant now = context_.Now();
   if (MayAnswer(request, now)) {
-    CountLeasedRead();
+    CountFollowerRead();
     return executor_.Execute(rows_, request, std::move(reply));
   }
   auto query = [this, timeout, now, request = std::forward<Request>(request)](RpcReply&& to) {
     ExecuteWhenReady(request, std::move(to), timeout, now);
   };
-  Enqueue(std::move(query), std::move(reply));
+  if (!MayRequestReadIndex(now)) return Enqueue(std::move(query), std::move(reply));
+  waiting_for_index_.push_back({std::move(query), std::move(reply), now});
+  loop_.Mark();
+}
+
+bool ReadQueue::MayRequestReadIndex(Instant now) const {
+  return context_.env().MayRequestReadIndex(state_.read_index_source) && !damage_.damaged() &&
+         !state_.rows->DiskFull() &&
+         context_.disk_health().AllowsLease(context_.config().consensus, now);
 }
 
 template <class Request>
@@ -149,8 +163,8 @@ bool ReadQueue::MayAnswer(const Request& request, Instant now) const {
   return state_.MayAnswer(read, now) && NeverExpires(request);
 }
 
-void ReadQueue::CountLeasedRead() const {
-  if (state_.leads) return;
+void ReadQueue::CountFollowerRead() const {
+  if (context_.is_leader()) return;
   SOMETIMES(read_at_a_follower);
   ++context_.env().times().follower_reads;
 }
@@ -166,7 +180,7 @@ std::optional<Result<ReadResult>> ReadQueue::TryRead(const ReadRequest& request)
   std::optional<Result<ReadResult>> result = executor_.TryRead(rows_, request);
   if (!result) return result;
   Count(request.key);
-  CountLeasedRead();
+  CountFollowerRead();
   return result;
 }
 
@@ -248,14 +262,16 @@ void ReadQueue::ResubmitHeld() {
 }
 
 bool ReadQueue::StartRound() {
-  if (waiting_.empty()) return false;
-  rounds_[++last_round_] = std::exchange(waiting_, {});
+  const bool by_index = waiting_.empty();
+  std::vector<PendingRead>& reads = by_index ? waiting_for_index_ : waiting_;
+  if (reads.empty()) return false;
+  rounds_[++last_round_] = std::exchange(reads, {});
   if (HostWatch* watch = context_.config().watch) {
     watch->ReadAsked(context_.key(), replica_, last_round_);
   }
   const Instant now = context_.Now();
   next_round_at_ = now + kRoundInterval;
-  replica_.RequestRead(now, last_round_);
+  by_index ? replica_.RequestReadIndex(now, last_round_) : replica_.RequestRead(now, last_round_);
   return true;
 }
 
@@ -266,8 +282,9 @@ void ReadQueue::OnRoundsDecided(const std::vector<consensus::ReadReady>& ready) 
     std::vector<PendingRead> reads = std::move(open->second);
     rounds_.erase(open);
     DECREE_CHECK(!reads.empty());
-    if (!round.ok && !context_.closed() && loop_.AwaitsLeader()) {
-      for (PendingRead& read : reads) held_.push_back(std::move(read));
+    // A follower may have become the leader since it asked.
+    if (!round.ok && !context_.closed() && (loop_.AwaitsLeader() || context_.is_leader())) {
+      for (PendingRead& read : reads) Enqueue(std::move(read.query), std::move(read.reply));
       continue;
     }
     const Instant decided = context_.Now();
@@ -284,6 +301,7 @@ void ReadQueue::Execute(bool allowed, const Query& query, RpcReply&& reply) cons
 
 void ReadQueue::Refuse(const RpcResponse& answer) {
   for (const PendingRead& read : std::exchange(waiting_, {})) read.reply(answer);
+  for (const PendingRead& read : std::exchange(waiting_for_index_, {})) read.reply(answer);
   for (const PendingRead& read : std::exchange(held_, {})) read.reply(answer);
   for (const PendingRead& read : std::exchange(awaiting_time_, {})) read.reply(answer);
   for (const auto& [id, reads] : std::exchange(rounds_, {})) {
@@ -292,7 +310,8 @@ void ReadQueue::Refuse(const RpcResponse& answer) {
 }
 
 bool ReadQueue::HasWaiting() const {
-  return !waiting_.empty() || !held_.empty() || !awaiting_time_.empty() || !rounds_.empty();
+  return !waiting_.empty() || !waiting_for_index_.empty() || !held_.empty() ||
+         !awaiting_time_.empty() || !rounds_.empty();
 }
 
 }  // namespace decree::node

@@ -1,7 +1,7 @@
 // The read path of a shard on its worker. A linearizable read runs at once if the ReadState allows
-// it. Otherwise a follower redirects it. A leader has it wait for its lease or a round in which a
-// quorum confirms it, then for replicated time to be current, and then for the locks on its keys.
-// A stale read waits for nothing. Either then goes to the ReadExecutor.
+// it. Otherwise it waits until a quorum confirms it, then for replicated time to be current, and
+// then for the locks on its keys. A follower can do only the first, and redirects the read if that
+// is not enough. A stale read waits for nothing. Either then goes to the ReadExecutor.
 #pragma once
 
 #include <cstdint>
@@ -29,6 +29,7 @@ class ReadQueue {
         replica_(host.replica()),
         clock_(host.clock()),
         membership_(host.membership()),
+        damage_(host.damage()),
         kv_(kv),
         locks_(locks),
         rows_(rows),
@@ -87,7 +88,8 @@ class ReadQueue {
   bool MayAnswer(const Request& request, Instant now) const;
   template <class Request>
   bool NeverExpires(const Request& request) const;
-  void CountLeasedRead() const;
+  bool MayRequestReadIndex(Instant now) const;
+  void CountFollowerRead() const;
   void Count(std::string_view key);
   void Execute(bool allowed, const Query& query, RpcReply&& reply) const;
 
@@ -96,6 +98,7 @@ class ReadQueue {
   consensus::Replica& replica_;
   LeaderClock& clock_;
   MembershipChanger& membership_;
+  const DamageDetector& damage_;
   const store::KvMachine& kv_;
   LockQueue& locks_;
   const LiveRows& rows_;
@@ -103,6 +106,7 @@ class ReadQueue {
   const ReadState& state_;
 
   std::vector<PendingRead> waiting_;                              // for the next round
+  std::vector<PendingRead> waiting_for_index_;                    // the same at a follower
   std::map<consensus::ReadId, std::vector<PendingRead>> rounds_;  // requested, not yet decided
   std::vector<PendingRead> held_;                                 // while HostLoop::AwaitsLeader
   std::vector<PendingRead> awaiting_time_;

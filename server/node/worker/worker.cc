@@ -54,6 +54,7 @@ class Worker::NodeCourier : public Courier {
     const LocalShard* local = worker_->local_shard(shard);
     const LocalShard::Pin state = local != nullptr ? local->Read() : nullptr;
     const bool may = state && (consistency == Consistency::kStale ||
+                               worker_->MayRequestReadIndex(state->read_index_source) ||
                                (!state->leads && state->MayAnswer({}, worker_->executor().Now())));
     return may ? worker_->node() : NodeId();
   }

@@ -35,7 +35,7 @@ class FollowerReadTest : public LockingFixture {
   std::string GetOnWorker(const std::string& key) {
     const Pending get = NewPending();
     holder_.shard->reads().Read(ReadRequest{key}, ReplyTo(get));
-    return ValueOf(get->value());
+    return get->has_value() ? ValueOf(get->value()) : "asks the leader";
   }
   bool Scans(std::uint32_t limit, bool reverse = false) {
     const KeyRange range{.prefix = Key(""), .limit = limit, .reverse = reverse};
@@ -48,7 +48,7 @@ class FollowerReadTest : public LockingFixture {
 TEST_F(FollowerReadTest, AReceivedWriteKeepsOnlyItsOwnKeyFromBeingRead) {
   ReceiveOnly({.key = Key("a"), .value = "2"});
   EXPECT_EQ(holder_.GetDirectly(Key("a")), "declined");
-  EXPECT_EQ(GetOnWorker(Key("a")), "not_leader");
+  EXPECT_EQ(GetOnWorker(Key("a")), "asks the leader");
   EXPECT_EQ(holder_.GetDirectly(Key("a"), Consistency::kStale), "1");
   EXPECT_EQ(holder_.GetDirectly(Key("c")), "1");
   EXPECT_EQ(GetOnWorker(Key("c")), "1");
@@ -80,7 +80,7 @@ TEST_F(FollowerReadTest, AReceivedTimeKeepsTheKeysThatItExpiresFromBeingRead) {
   ASSERT_EQ(holder_.GetDirectly(Key("a")), "2");
   ReceiveOnly({.key = Key("x")});
   EXPECT_EQ(holder_.GetDirectly(Key("a")), "declined");
-  EXPECT_EQ(GetOnWorker(Key("a")), "not_leader");
+  EXPECT_EQ(GetOnWorker(Key("a")), "asks the leader");
   EXPECT_EQ(holder_.GetDirectly(Key("c")), "2");
 }
 
@@ -253,7 +253,9 @@ class ColdReadRulesTest : public FollowerReadTest, public testing::WithParamInte
   }
   void ExpectHolderDeclines() {
     EXPECT_EQ(holder_.GetDirectly(Key("b")), "declined");
-    EXPECT_EQ(OutcomeOf(StartRead(*holder_.shard)), "not_leader");
+    const Pending read = StartRead(*holder_.shard);
+    Pass(consensus::Options{}.election_min);  // for the read index, which it does not hear
+    EXPECT_EQ(OutcomeOf(read), "not_leader");
   }
 };
 INSTANTIATE_TEST_SUITE_P(Each, ColdReadRulesTest,

@@ -178,7 +178,8 @@ class Run {
     // Load goes on for a while over the healing.
     world_.RunFor(1 * kSeconds);
     load_.Stop();
-    world_.RunUntil([this] { return load_.Idle(); }, 30 * kSeconds);
+    // A count whose node has crashed is given up only after ten of its timeouts.
+    world_.RunUntil([this] { return load_.Idle(); }, 60 * kSeconds);
     moves_ended_ = MovesEnded() - ended_before;
     loaded_operations_ = history_.counts().called;
   }

@@ -157,7 +157,8 @@ TEST_F(CacheScenarioTest, ARestartWithAShorterLeaseOutwaitsTheLongerOne) {
 }
 
 TEST_F(CacheScenarioTest, ALeaderThatStopsTakesWritesWhileItOutwaitsAFrozenClient) {
-  FormWithClient(3);
+  // A follower that has missed an overtaken Accept would delay the first write of the next leader.
+  FormWithClient(3, {.network = {.ordered = true}});
   Cache("a");
   PauseClient();
   const MachineId leader = AwaitLeader(0);
