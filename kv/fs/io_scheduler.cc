@@ -17,6 +17,11 @@ namespace {
 
 // A put wakes about ten threads in sequence, and each may have to wait for the end of a slice.
 constexpr Duration kSlice = 250us;
+// The kernel often queues a woken thread behind this one. A lower priority would avoid that, but
+// this thread could then starve while it holds a lock.
+constexpr Duration kYieldInterval = 30us;
+// Whoever keeps the CPU for so long serves no single request, and would take it at every yield.
+constexpr Duration kLongYield = 1ms;
 
 thread_local PacedScope* paced_scope = nullptr;
 
@@ -95,6 +100,16 @@ void PacedScope::EndSlice(Instant now) {
   PauseIfExiting();
   if (blocks_) blocks_ = TimesBlocked();
   slice_began_ = SteadyNow();
+  // Saturated workers would gain nothing, because they lose this CPU time sooner or later.
+  const bool yields = resume_at > now && !scheduler_.IsSaturated();
+  next_yield_ = yields ? slice_began_ + kYieldInterval : kNever;
+}
+
+void PacedScope::YieldCpu(Instant now) {
+  std::this_thread::yield();
+  const Duration away = SteadyNow() - now;
+  slice_began_ = slice_began_ + away;
+  next_yield_ = away < kLongYield ? now + away + kYieldInterval : kNever;
 }
 
 void SetPacedWeight(double weight) {
@@ -115,7 +130,8 @@ bool IsPaced() { return paced_scope != nullptr; }
 void YieldToRequests() {
   if (paced_scope == nullptr) return;
   const Instant now = SteadyNow();
-  if (now - paced_scope->slice_began_ >= kSlice) paced_scope->EndSlice(now);
+  if (now - paced_scope->slice_began_ >= kSlice) return paced_scope->EndSlice(now);
+  if (now >= paced_scope->next_yield_) paced_scope->YieldCpu(now);
 }
 
 }  // namespace decree::store

@@ -51,10 +51,12 @@ class PacedScope {
   friend void UseIdleCpu();
   friend std::size_t PacedPieceBytes(std::size_t usual);
   void EndSlice(Instant now);
+  void YieldCpu(Instant now);
 
   IoScheduler& scheduler_;
   const std::function<IoPriority()> priority_;
   Instant slice_began_;
+  Instant next_yield_ = kNever;
   double weight_ = 1;
   std::optional<long> blocks_;  // how often the thread had blocked before the slice; see UseIdleCpu
 };
