@@ -18,6 +18,7 @@
 #include "client/src/transact_run.h"
 #include "client/src/watch_run.h"
 #include "decree/client_backend.h"
+#include "kv/base/blocking_call.h"
 #include "kv/base/host_process.h"
 #include "kv/base/process_exit.h"
 #include "kv/routing/cache/cache_table.h"
@@ -142,7 +143,10 @@ Result<T> Await(const ClientBackend& backend, const std::function<void(Done<T>)>
   }
   auto promise = std::make_shared<std::promise<Result<T>>>();
   auto future = promise->get_future();
-  start([promise](Result<T> result) { promise->set_value(std::move(result)); });
+  {
+    const BlockingCall call;
+    start([promise](Result<T> result) { promise->set_value(std::move(result)); });
+  }
   while (future.wait_for(kLookForFailure) != std::future_status::ready) {
     if (backend.Failed()) return Error(Errc::kOutcomeUnknown, "the node has failed");
   }

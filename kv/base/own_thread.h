@@ -4,6 +4,6 @@
 
 namespace decree {
 
-inline thread_local bool on_own_thread = false;  // set once, where such a thread begins
+inline thread_local bool on_own_thread = false;  // set while it runs such a loop
 
 }  // namespace decree

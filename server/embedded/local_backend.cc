@@ -82,7 +82,9 @@ class LocalBackend : public ClientBackend, public std::enable_shared_from_this<L
   }
   bool GetHere(std::string_view key, Consistency consistency, ReadResult& row);
   std::size_t WorkerOf(const Operation& operation) const;
-  bool PostTo(std::size_t worker, std::function<void(const NodeGate::Access&)> task);
+  // `is_write`: a caller that waits for it may run it by itself.
+  bool PostTo(std::size_t worker, std::function<void(const NodeGate::Access&)> task,
+              bool is_write = false);
 
   const std::shared_ptr<NodeGate> gate_;
   const bool restorer_;
@@ -117,9 +119,12 @@ std::size_t LocalBackend::WorkerOf(const Operation& operation) const {
   return (ranges ? ranges->Locate(key) : ShardOf(key, shards)).value % calls_.size();
 }
 
-bool LocalBackend::PostTo(std::size_t worker, std::function<void(const NodeGate::Access&)> task) {
+bool LocalBackend::PostTo(std::size_t worker, std::function<void(const NodeGate::Access&)> task,
+                          bool is_write) {
   return gate_->Enter([&](const NodeGate::Access& access) {
-    access.workers[worker]->Post([gate = gate_, task = std::move(task)] { gate->Enter(task); });
+    Task entering = [gate = gate_, task = std::move(task)] { gate->Enter(task); };
+    if (is_write && access.post_awaited) return access.post_awaited(worker, std::move(entering));
+    access.workers[worker]->Post(std::move(entering));
   });
 }
 
@@ -135,21 +140,25 @@ void LocalBackend::Start(std::uint64_t call, Operation operation,
   if (closed_ || gate_->refusing()) return AnswerElsewhere(std::move(once));
   const bool any_worker = operation.range != nullptr;
   const std::size_t worker = any_worker ? call % calls_.size() : WorkerOf(operation);
+  const bool is_write = operation.kind == OperationKind::kPut ||
+                        operation.kind == OperationKind::kDelete ||
+                        operation.kind == OperationKind::kBatch;
   auto shared = std::make_shared<Operation>(std::move(operation));
-  PostTo(worker,
-         [self = shared_from_this(), worker, call, shared, once](const NodeGate::Access& access) {
-           if (self->IsRefused(access)) {
-             return once->Answer(FailedOperation({Errc::kUnavailable, node::kAwaitsRestore}));
-           }
-           Router& router = access.router(worker);
-           self->gate_->ranges.Offer(router.ranges());
-           if (self->gate_->shards == 0 && router.map()) {
-             self->gate_->shards = static_cast<std::uint32_t>(router.map()->shards.size());
-           }
-           self->calls_[worker]->Start(call, once, [&router, &shared](OperationCallback answer) {
-             return router.Start(std::move(*shared), std::move(answer));
-           });
-         });
+  auto start = [self = shared_from_this(), worker, call, shared,
+                once](const NodeGate::Access& access) {
+    if (self->IsRefused(access)) {
+      return once->Answer(FailedOperation({Errc::kUnavailable, node::kAwaitsRestore}));
+    }
+    Router& router = access.router(worker);
+    self->gate_->ranges.Offer(router.ranges());
+    if (self->gate_->shards == 0 && router.map()) {
+      self->gate_->shards = static_cast<std::uint32_t>(router.map()->shards.size());
+    }
+    self->calls_[worker]->Start(call, once, [&router, &shared](OperationCallback answer) {
+      return router.Start(std::move(*shared), std::move(answer));
+    });
+  };
+  PostTo(worker, std::move(start), is_write);
 }
 
 bool LocalBackend::GetHere(std::string_view key, Consistency consistency, ReadResult& row) {

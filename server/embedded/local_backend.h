@@ -35,6 +35,7 @@ class NodeGate {
     std::function<void(AdminRequest, Duration timeout, std::function<void(AdminResponse)>)> admin;
     // NodeCore::Call. From any thread.
     std::function<void(NodeId, RpcRequest, RpcReply)> call;
+    std::function<void(std::size_t worker, Task)> post_awaited;  // see net::Worker; may be null
     std::shared_ptr<const node::DirectReader> reader;
     const std::atomic<bool>* awaits_restore = nullptr;  // null: never
   };

@@ -23,6 +23,7 @@
 #include "server/net/rpc/native_listener.h"
 #include "server/net/rpc/peers.h"
 #include "server/net/runtime.h"
+#include "server/net/worker.h"
 #include "server/node/control/startup/metadata_check.h"
 
 namespace decree::net {
@@ -146,6 +147,13 @@ Status CheckTimes(const NodeOptions& times) {
                      InMillis(times.election_min) + ")");
   }
   return {};
+}
+
+// A write could complete any other operation that is under way, such as a watch.
+void AllowLending(Runtime& runtime, node::NodeCore& core) {
+  for (std::size_t i = 0; i < runtime.size(); ++i) {
+    runtime.worker(i).AllowLending([&router = core.router(i)] { return router.under_way() == 0; });
+  }
 }
 
 }  // namespace
@@ -433,6 +441,7 @@ void Server::Impl::Start(std::function<void(Status)> ready) {
   });
   if (native) native->Start();
   if (http) http->Start();
+  if (!options.listen && !options.http && !options.admin_http) AllowLending(runtime, *core);
   runtime.Start();
 }
 
@@ -557,5 +566,8 @@ bool Server::rejoins() const { return impl_->rejoins; }
 node::NodeCore& Server::core() { return *impl_->core; }
 std::size_t Server::workers() const { return impl_->runtime.size(); }
 Executor& Server::executor(std::size_t worker) { return impl_->runtime.executor(worker); }
+void Server::PostAwaited(std::size_t worker, Task task) {
+  impl_->runtime.worker(worker).PostAwaited(std::move(task));
+}
 
 }  // namespace decree::net

@@ -75,6 +75,7 @@ class Server {
   node::NodeCore& core();  // after Stop it does nothing any more; gone after Close
   std::size_t workers() const;
   Executor& executor(std::size_t worker);  // for core().router(worker)
+  void PostAwaited(std::size_t worker, Task task);  // see Worker
 
  private:
   struct Impl;

@@ -11,7 +11,10 @@
 #include <system_error>
 #include <utility>
 
+#include "kv/base/blocking_call.h"
+#include "kv/base/check.h"
 #include "kv/base/host_process.h"
+#include "kv/base/interrupt.h"
 #include "kv/base/own_thread.h"
 #include "kv/base/process_exit.h"
 
@@ -26,6 +29,31 @@ constexpr int kSpareTurns = 4;
 constexpr Duration kMaxFlushDelay = 1ms;
 
 thread_local const Worker* running_here = nullptr;
+
+// Makes the calling thread the one that runs a worker's tasks. They cannot be left half done, so
+// the application's requests to stop its thread do not apply to them.
+class LoopScope {
+ public:
+  LoopScope(const Worker& worker, SpareTime& spare) {
+    DECREE_CHECK(!on_own_thread);
+    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancel_state_);
+    on_own_thread = true;
+    running_here = &worker;
+    spare_time = &spare;
+  }
+  ~LoopScope() {
+    on_own_thread = false;
+    running_here = nullptr;
+    spare_time = nullptr;
+    pthread_setcancelstate(cancel_state_, nullptr);
+  }
+  LoopScope(const LoopScope&) = delete;
+  LoopScope& operator=(const LoopScope&) = delete;
+
+ private:
+  const StopScope stop_scope_{nullptr};
+  int cancel_state_ = PTHREAD_CANCEL_ENABLE;
+};
 
 std::uint64_t Seed() {
   std::random_device device;
@@ -48,9 +76,50 @@ void Worker::Post(Task task) {
     std::lock_guard lock(mutex_);
     if (closed_) return;
     mailbox_.push_back(std::move(task));
+    recalled_ = recalled_ || (lent_ && running_here != this);
     if (!std::exchange(asleep_, false)) return;
   }
   ::eventfd_write(wake_up_->native_handle(), 1);
+}
+
+void Worker::PostAwaited(Task task) {
+  if (BlockingCall::AcceptsWork() && !IsExiting()) {
+    const std::lock_guard lock(mutex_);
+    if (asleep_ && lendable_) {
+      mailbox_.push_back(std::move(task));
+      BlockingCall::Assign([this] { RunOnCaller(); });
+      asleep_ = false;
+      lent_ = true;
+      return;
+    }
+  }
+  Post(std::move(task));
+}
+
+// One write and its sync. Timers, and whatever other threads post, are left to the loop's own
+// thread, because they may run the application's callbacks.
+void Worker::RunOnCaller() noexcept {
+  bool finished = false;
+  try {
+    const LoopScope scope(*this, spare_);
+    if (!RunPosts() && !IsRecalled() && UseSpareTime(true)) RunPosts();
+    finished = last_.empty() && flushes_.empty() && spare_.empty() &&
+               timers_.first() >= sleeps_until_ && may_lend_();
+  } catch (...) {
+    failure_ = std::current_exception();
+  }
+  // Once the lock is free, the worker may be destroyed.
+  const std::lock_guard lock(mutex_);
+  DECREE_CHECK(lent_ && !asleep_);
+  lent_ = recalled_ = false;
+  if (!lendable_) return returned_.notify_one();
+  asleep_ = finished && mailbox_.empty();
+  if (!asleep_) ::eventfd_write(wake_up_->native_handle(), 1);
+}
+
+bool Worker::IsRecalled() {
+  const std::lock_guard lock(mutex_);
+  return recalled_;
 }
 
 void Worker::AwaitWakeUp() {
@@ -82,7 +151,7 @@ void Worker::RunFlushes(bool idle) {
 bool Worker::RunMailbox() {
   {
     std::lock_guard lock(mutex_);
-    batch_.swap(mailbox_);
+    if (!recalled_) batch_.swap(mailbox_);
   }
   if (batch_.empty()) return false;
   RunBatch();
@@ -126,14 +195,19 @@ void Worker::RunDue() {
 std::size_t Worker::Sleep() {
   const Duration wait = std::min<Duration>(std::chrono::hours(1), timers_.first() - Now());
   if (wait <= Duration{0} || !last_.empty()) return 0;
+  const bool lendable = may_lend_ && may_lend_();
+  sleeps_until_ = timers_.first();
   {
     std::lock_guard lock(mutex_);
     if (!mailbox_.empty()) return 0;
     asleep_ = true;
+    lendable_ = lendable;
   }
   const std::size_t handled = io_.run_one_for(wait);
-  std::lock_guard lock(mutex_);
-  asleep_ = false;
+  std::unique_lock lock(mutex_);
+  asleep_ = lendable_ = false;
+  returned_.wait(lock, [this] { return !lent_; });
+  if (failure_) std::rethrow_exception(failure_);
   return handled;
 }
 
@@ -167,9 +241,7 @@ void Worker::Start() {
 }
 
 void Worker::Loop() {
-  on_own_thread = true;
-  running_here = this;
-  spare_time = &spare_;
+  const LoopScope scope(*this, spare_);
   const PausableScope pausable([this] { Post([] {}); });
   try {
     const int descriptor = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);

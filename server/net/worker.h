@@ -5,7 +5,9 @@
 
 #include <atomic>
 #include <boost/asio/posix/stream_descriptor.hpp>
+#include <condition_variable>
 #include <cstdint>
+#include <exception>
 #include <mutex>
 #include <optional>
 #include <thread>
@@ -36,6 +38,13 @@ class Worker final : public Executor {
   // write.
   void PostFlush(Task task);
 
+  // Like Post. But if the loop sleeps and may be lent, a thread in a BlockingCall runs the task and
+  // what that posts by itself.
+  void PostAwaited(Task task);
+  // Before Start, and only for a loop without sockets, whose handlers run inside its sleep.
+  // `may_lend` runs like a task. It must be false while a task could call the application.
+  void AllowLending(std::function<bool()> may_lend) { may_lend_ = std::move(may_lend); }
+
   void Start();
   void RequestStop();  // any thread
   void Join();
@@ -49,6 +58,8 @@ class Worker final : public Executor {
 
  private:
   void Loop();
+  void RunOnCaller() noexcept;
+  bool IsRecalled();
   void AwaitWakeUp();
   bool RunPosts();
   bool RunMailbox();
@@ -76,7 +87,14 @@ class Worker final : public Executor {
   std::vector<Task> mailbox_;
   bool asleep_ = false;
   bool closed_ = false;
+  bool lendable_ = false;  // false again once the loop's own thread has woken
+  bool lent_ = false;
+  bool recalled_ = false;  // another thread has posted while the loop was lent
+  std::condition_variable returned_;
   // Of the loop.
+  std::function<bool()> may_lend_;
+  Instant sleeps_until_;
+  std::exception_ptr failure_;  // of a task on a caller's thread
   std::vector<Task> batch_;
   std::vector<Task> last_;
   std::vector<Task> flushes_;
