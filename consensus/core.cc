@@ -93,7 +93,7 @@ void Replica::Core::Dispatch(const Member& from, Message& message) {
 void Replica::Core::Tick(Instant now) {
   now_ = now;
   if (lead_.holders.Expire(now)) CountVotes();
-  ExpireReadIndexRequests();
+  EndReadIndexRequests();
   switch (role_) {
     case Role::kLeader:
       LeaderTick();

@@ -209,7 +209,7 @@ class Replica::Core {
   void OnReadIndexRequest(const Member& from, const ReadIndexRequest& m);
   void OnReadIndexReply(const Member& from, const ReadIndexReply& m);
   Instant ReadIndexDeadline() const;
-  void ExpireReadIndexRequests();
+  void EndReadIndexRequests();
 
   // ---- lease.cc ----
   bool LeasesOn() const { return options_.leases && options_.lease < options_.election_min; }

@@ -182,7 +182,8 @@ struct OpenReadIndex {
   ReadId id = 0;
   std::uint64_t number = 0;  // of its ReadIndexRequest
   Instant deadline;
-  DECREE_FIELDS(id, number, deadline.ns)
+  std::optional<Slot> index = {};  // from the reply
+  DECREE_FIELDS(id, number, deadline.ns, index)
 };
 
 struct ReadState {
@@ -194,7 +195,9 @@ struct ReadState {
   Instant ask_all_at = kNever;  // unless the nearest voters have answered `round` by then
   std::vector<OpenReadIndex> requests;  // that it has sent as a follower, oldest first
   std::uint64_t last_request = 0;
-  DECREE_FIELDS(waiting, in_round, confirmed, round, index, ask_all_at.ns, requests, last_request)
+  Slot lacked_index;  // the highest one of a reply that was not chosen here
+  DECREE_FIELDS(waiting, in_round, confirmed, round, index, ask_all_at.ns, requests, last_request,
+                lacked_index)
 };
 
 }  // namespace decree::consensus

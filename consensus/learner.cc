@@ -219,6 +219,7 @@ void Replica::Core::Applied(Instant now, Slot slot) {
   now_ = now;
   applied_ = std::max(applied_, std::min(slot, chosen_));
   ReleaseReads();
+  EndReadIndexRequests();
   Settle();
 }
 

@@ -17,7 +17,8 @@ bool Replica::Core::TwoAreAQuorum() const {
 
 const Member* Replica::Core::ReadIndexSource() const {
   const bool may = role_ == Role::kFollower && SelfVotes() && TwoAreAQuorum() &&
-                   promised_.epoch == config_.epoch && promised_.replica != self_;
+                   promised_.epoch == config_.epoch && promised_.replica != self_ &&
+                   chosen_ >= reads_.lacked_index;
   return may ? config_.Find(promised_.replica) : nullptr;
 }
 
@@ -43,37 +44,42 @@ void Replica::Core::OnReadIndexRequest(const Member& from, const ReadIndexReques
 }
 
 // The leader's Accepts normally arrive before its reply. A follower that lacks some could take long
-// to catch up, so it leaves the read to the leader.
+// to catch up, and leaves reads to the leader until it has.
 void Replica::Core::OnReadIndexReply(const Member& from, const ReadIndexReply& m) {
   const bool of_this_life =
       m.request.incarnation == read_lease_.incarnation() || DECREE_BUG(READ_INDEX_SURVIVES_RESTART);
   const auto open = std::ranges::find(reads_.requests, m.request.number, &OpenReadIndex::number);
-  if (!of_this_life || open == reads_.requests.end()) return;
-  const ReadId id = open->id;
-  reads_.requests.erase(open);
+  if (!of_this_life || open == reads_.requests.end() || open->index) return;
+  // A read of any key waits for every slot, so one slow apply must not hold them all up.
+  constexpr int kApplyWaitsPerHeartbeat = 5;
+  open->deadline = now_ + options_.heartbeat / kApplyWaitsPerHeartbeat;
   if (m.index && role_ == Role::kFollower && m.request.ballot == promised_) {
     NoteLeaderChosen(from, promised_, *m.index, false);
   }
-  if (!m.index || (chosen_ < *m.index && !DECREE_BUG(READ_INDEX_NOT_AWAITED))) {
+  if (m.index && (chosen_ >= *m.index || DECREE_BUG(READ_INDEX_NOT_AWAITED))) {
+    SOMETIMES(consensus_read_by_index);
+    open->index = std::min(chosen_, *m.index);
+  } else {
     SOMETIMES(consensus_read_index_refused);
-    return out_.reads.push_back({id, false});
+    reads_.lacked_index = std::max(reads_.lacked_index, m.index.value_or(Slot{}));
+    open->deadline = now_;
   }
-  SOMETIMES(consensus_read_by_index);
-  reads_.confirmed.push_back({id, std::min(chosen_, *m.index)});
-  ReleaseReads();
+  EndReadIndexRequests();
 }
 
 Instant Replica::Core::ReadIndexDeadline() const {
-  return reads_.requests.empty() ? kNever : reads_.requests.front().deadline;
+  if (reads_.requests.empty()) return kNever;
+  return std::ranges::min(reads_.requests, {}, &OpenReadIndex::deadline).deadline;
 }
 
-void Replica::Core::ExpireReadIndexRequests() {
-  while (now_ >= ReadIndexDeadline()) {
-    DECREE_CHECK(!reads_.requests.empty());
-    SOMETIMES(consensus_read_index_timed_out);
-    out_.reads.push_back({reads_.requests.front().id, false});
-    reads_.requests.erase(reads_.requests.begin());
-  }
+void Replica::Core::EndReadIndexRequests() {
+  std::erase_if(reads_.requests, [this](const OpenReadIndex& open) {
+    DECREE_CHECK(!open.index || *open.index <= chosen_);
+    const bool ready = open.index && *open.index <= applied_;
+    if (!ready && now_ < open.deadline) return false;
+    out_.reads.push_back({open.id, ready});
+    return true;
+  });
 }
 
 }  // namespace decree::consensus

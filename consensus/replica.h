@@ -138,7 +138,7 @@ class Replica {
   // may answer a read that no unapplied slot up to there affects. Readers must see both values
   // before any output is sent.
   std::optional<Instant> ReadLeaseUntil() const;
-  // Of a follower among three voters: the leader of its promise. Otherwise null.
+  // Of a follower among three voters: the leader of its promise, unless it lags. Otherwise null.
   const Member* ReadIndexSource() const;
   Slot received() const;
   const Decree& ReceivedAt(Slot slot) const;  // above applied and <= received

@@ -51,12 +51,28 @@ TEST_F(ReadIndexTest, AReplyFromBeforeARestartConfirmsNothing) {
 
 TEST_F(ReadIndexTest, AReadFailsIfItIsRefusedOrLacksASlotOrGetsNoReply) {
   follower_.Get(2, ReadIndexReply{Ask(7), std::nullopt});
-  follower_.Get(2, ReadIndexReply{Ask(8), Slot{3}});
-  Ask(9);
+  Ask(8);
+  follower_.Get(2, ReadIndexReply{Ask(9), Slot{3}});
   EXPECT_EQ(follower_->reads.size(), 2U);
   follower_.Wait(Options{}.election_min);
   ASSERT_EQ(follower_->reads.size(), 3U);
   EXPECT_EQ(std::ranges::count(follower_->reads, true, &ReadReady::ok), 0);
+}
+
+TEST_F(ReadIndexTest, AFollowerThatLagsAsksNoMoreUntilItHasCaughtUp) {
+  follower_.Get(2, ReadIndexReply{Ask(7), Slot{3}});
+  EXPECT_EQ(follower_.replica().ReadIndexSource(), nullptr);
+  follower_.Get(2, follower_.AcceptOf(ballot_, 0, 3, {Command("b")}, 3));
+  EXPECT_NE(follower_.replica().ReadIndexSource(), nullptr);
+}
+
+TEST_F(ReadIndexTest, AReadDoesNotWaitForASlowApply) {
+  follower_->apply_at_once = false;
+  follower_.Get(2, ReadIndexReply{Ask(7), Slot{2}});
+  EXPECT_TRUE(follower_->reads.empty());
+  follower_.Wait(Options{}.heartbeat / 5);
+  ASSERT_EQ(follower_->reads.size(), 1U);
+  EXPECT_FALSE(follower_->reads[0].ok);
 }
 
 TEST(ReadIndexLeaderTest, AnswersOnlyForItsBallotAndAfterItsBarrier) {
