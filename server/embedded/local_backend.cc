@@ -69,6 +69,14 @@ class LocalBackend : public ClientBackend, public std::enable_shared_from_this<L
   void AnswerElsewhere(Once once) {  // the last reference: the caller keeps none
     PostTo(0, [once = std::move(once)](const NodeGate::Access&) {});
   }
+  template <class Handler>
+  auto Counted(Handler done) {
+    ++gate_->open_calls;
+    return [gate = gate_, done = std::move(done)](auto&& answer) {
+      --gate->open_calls;
+      if (done) done(std::forward<decltype(answer)>(answer));
+    };
+  }
   template <class Read>
   void WithReader(const Read& read) {
     if (closed_ || gate_->refusing()) return;
@@ -123,14 +131,15 @@ bool LocalBackend::PostTo(std::size_t worker, std::function<void(const NodeGate:
                           bool is_write) {
   return gate_->Enter([&](const NodeGate::Access& access) {
     Task entering = [gate = gate_, task = std::move(task)] { gate->Enter(task); };
-    if (is_write && access.post_awaited) return access.post_awaited(worker, std::move(entering));
-    access.workers[worker]->Post(std::move(entering));
+    if (!is_write || !access.post_awaited) return access.workers[worker]->Post(std::move(entering));
+    // The write could complete another call, such as a watch, whose handler would run here.
+    access.post_awaited(worker, std::move(entering), [this] { return gate_->open_calls == 1; });
   });
 }
 
 void LocalBackend::Start(std::uint64_t call, Operation operation,
                          std::function<void(OperationResult&&)> done) {
-  auto once = std::make_shared<AnswerOnce<OperationResult>>(std::move(done), [] {
+  auto once = std::make_shared<AnswerOnce<OperationResult>>(Counted(std::move(done)), [] {
     OperationResult gone;
     gone.code = Errc::kShuttingDown;
     gone.detail = kGone;
@@ -183,8 +192,8 @@ void LocalBackend::Cancel(std::uint64_t call) {
 
 void LocalBackend::Admin(AdminCall call, std::function<void(Result<AdminReply>)> done) {
   using Reply = Result<AdminReply>;
-  auto once =
-      std::make_shared<AnswerOnce<Reply>>(std::move(done), []() -> Reply { return Gone(); });
+  auto once = std::make_shared<AnswerOnce<Reply>>(Counted(std::move(done)),
+                                                  []() -> Reply { return Gone(); });
   if (gate_->refusing()) return AnswerElsewhere(std::move(once));
   PostTo(node::kControlWorker, [call = std::move(call), once](const NodeGate::Access& access) {
     Executor& control = *access.workers[node::kControlWorker];
@@ -206,8 +215,8 @@ void LocalBackend::Admin(AdminCall call, std::function<void(Result<AdminReply>)>
 void LocalBackend::CountShards(std::chrono::milliseconds timeout,
                                std::function<void(Result<std::uint32_t>)> done) {
   using Count = Result<std::uint32_t>;
-  auto once =
-      std::make_shared<AnswerOnce<Count>>(std::move(done), []() -> Count { return Gone(); });
+  auto once = std::make_shared<AnswerOnce<Count>>(Counted(std::move(done)),
+                                                  []() -> Count { return Gone(); });
   PostTo(0, [gate = gate_, timeout, once](const NodeGate::Access& access) {
     access.router(0).RefreshMap(timeout, [gate, once](Errc code) {
       gate->Enter([&](const NodeGate::Access& inside) {

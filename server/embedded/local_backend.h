@@ -35,7 +35,8 @@ class NodeGate {
     std::function<void(AdminRequest, Duration timeout, std::function<void(AdminResponse)>)> admin;
     // NodeCore::Call. From any thread.
     std::function<void(NodeId, RpcRequest, RpcReply)> call;
-    std::function<void(std::size_t worker, Task)> post_awaited;  // see net::Worker; may be null
+    // Server::PostAwaited. From any thread; may be null.
+    std::function<void(std::size_t worker, Task, const std::function<bool()>&)> post_awaited;
     std::shared_ptr<const node::DirectReader> reader;
     const std::atomic<bool>* awaits_restore = nullptr;  // null: never
   };
@@ -58,6 +59,7 @@ class NodeGate {
   std::shared_ptr<CacheTable> cache;  // of all its clients; may be null, and is set before Open
   // How many shards the cluster has, once somebody has seen the map; picks the worker.
   std::atomic<std::uint32_t> shards{0};
+  std::atomic<std::size_t> open_calls{0};  // of all its clients, whose handlers have yet to run
   NewestValue<ShardRanges> ranges{&ShardRanges::boundaries};
 
  private:

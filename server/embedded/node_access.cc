@@ -18,8 +18,9 @@ NodeGate::Access AccessTo(net::Server& server) {
   access.call = [&server](NodeId node, RpcRequest request, RpcReply reply) {
     server.core().Call(node, std::move(request), std::move(reply));
   };
-  access.post_awaited = [&server](std::size_t worker, Task task) {
-    server.PostAwaited(worker, std::move(task));
+  access.post_awaited = [&server](std::size_t worker, Task task,
+                                  const std::function<bool()>& may_lend) {
+    server.PostAwaited(worker, std::move(task), may_lend);
   };
   access.reader = std::make_shared<node::DirectReader>(server.core().reader());
   access.awaits_restore = &server.core().awaits_restore();

@@ -149,13 +149,6 @@ Status CheckTimes(const NodeOptions& times) {
   return {};
 }
 
-// A write could complete any other operation that is under way, such as a watch.
-void AllowLending(Runtime& runtime, node::NodeCore& core) {
-  for (std::size_t i = 0; i < runtime.size(); ++i) {
-    runtime.worker(i).AllowLending([&router = core.router(i)] { return router.under_way() == 0; });
-  }
-}
-
 }  // namespace
 
 Status CheckOptions(const ServerOptions& options) {
@@ -441,7 +434,6 @@ void Server::Impl::Start(std::function<void(Status)> ready) {
   });
   if (native) native->Start();
   if (http) http->Start();
-  if (!options.listen && !options.http && !options.admin_http) AllowLending(runtime, *core);
   runtime.Start();
 }
 
@@ -566,8 +558,13 @@ bool Server::rejoins() const { return impl_->rejoins; }
 node::NodeCore& Server::core() { return *impl_->core; }
 std::size_t Server::workers() const { return impl_->runtime.size(); }
 Executor& Server::executor(std::size_t worker) { return impl_->runtime.executor(worker); }
-void Server::PostAwaited(std::size_t worker, Task task) {
-  impl_->runtime.worker(worker).PostAwaited(std::move(task));
+
+// A member of a cluster dials its peers even without a listener.
+void Server::PostAwaited(std::size_t worker, Task task, const std::function<bool()>& may_lend) {
+  const ServerOptions& options = impl_->options;
+  const bool listens = options.listen || options.http || options.admin_http;
+  impl_->runtime.worker(worker).PostAwaited(
+      std::move(task), [&] { return !listens && !impl_->core->HasPeers() && may_lend(); });
 }
 
 }  // namespace decree::net

@@ -75,7 +75,8 @@ class Server {
   node::NodeCore& core();  // after Stop it does nothing any more; gone after Close
   std::size_t workers() const;
   Executor& executor(std::size_t worker);  // for core().router(worker)
-  void PostAwaited(std::size_t worker, Task task);  // see Worker
+  // As in Worker, which is never lent while this node can have sockets.
+  void PostAwaited(std::size_t worker, Task task, const std::function<bool()>& may_lend);
 
  private:
   struct Impl;

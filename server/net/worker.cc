@@ -82,12 +82,13 @@ void Worker::Post(Task task) {
   ::eventfd_write(wake_up_->native_handle(), 1);
 }
 
-void Worker::PostAwaited(Task task) {
+void Worker::PostAwaited(Task task, const std::function<bool()>& may_lend) {
   if (BlockingCall::AcceptsWork() && !IsExiting()) {
     const std::lock_guard lock(mutex_);
-    if (asleep_ && lendable_) {
+    if (asleep_ && may_lend()) {
       mailbox_.push_back(std::move(task));
-      BlockingCall::Assign([this] { RunOnCaller(); });
+      // A signal handler that calls `exit` would never return the loop.
+      BlockingCall::Assign([this, signals = std::make_shared<SignalBlock>()] { RunOnCaller(); });
       asleep_ = false;
       lent_ = true;
       return;
@@ -104,7 +105,7 @@ void Worker::RunOnCaller() noexcept {
     const LoopScope scope(*this, spare_);
     if (!RunPosts() && !IsRecalled() && UseSpareTime(true)) RunPosts();
     finished = last_.empty() && flushes_.empty() && spare_.empty() &&
-               timers_.first() >= sleeps_until_ && may_lend_();
+               timers_.first() >= sleeps_until_;
   } catch (...) {
     failure_ = std::current_exception();
   }
@@ -112,7 +113,7 @@ void Worker::RunOnCaller() noexcept {
   const std::lock_guard lock(mutex_);
   DECREE_CHECK(lent_ && !asleep_);
   lent_ = recalled_ = false;
-  if (!lendable_) return returned_.notify_one();
+  if (!in_sleep_) return returned_.notify_one();
   asleep_ = finished && mailbox_.empty();
   if (!asleep_) ::eventfd_write(wake_up_->native_handle(), 1);
 }
@@ -195,17 +196,15 @@ void Worker::RunDue() {
 std::size_t Worker::Sleep() {
   const Duration wait = std::min<Duration>(std::chrono::hours(1), timers_.first() - Now());
   if (wait <= Duration{0} || !last_.empty()) return 0;
-  const bool lendable = may_lend_ && may_lend_();
   sleeps_until_ = timers_.first();
   {
     std::lock_guard lock(mutex_);
     if (!mailbox_.empty()) return 0;
-    asleep_ = true;
-    lendable_ = lendable;
+    asleep_ = in_sleep_ = true;
   }
   const std::size_t handled = io_.run_one_for(wait);
   std::unique_lock lock(mutex_);
-  asleep_ = lendable_ = false;
+  asleep_ = in_sleep_ = false;
   returned_.wait(lock, [this] { return !lent_; });
   if (failure_) std::rethrow_exception(failure_);
   return handled;

@@ -38,12 +38,11 @@ class Worker final : public Executor {
   // write.
   void PostFlush(Task task);
 
-  // Like Post. But if the loop sleeps and may be lent, a thread in a BlockingCall runs the task and
-  // what that posts by itself.
-  void PostAwaited(Task task);
-  // Before Start, and only for a loop without sockets, whose handlers run inside its sleep.
-  // `may_lend` runs like a task. It must be false while a task could call the application.
-  void AllowLending(std::function<bool()> may_lend) { may_lend_ = std::move(may_lend); }
+  // Like Post. But if the loop sleeps, a thread in a BlockingCall runs the task and what that posts
+  // by itself. `may_lend` is asked while the loop cannot move on. It must be false if the loop has
+  // sockets, whose handlers run inside its sleep, or if the task could lead to an application's
+  // handler.
+  void PostAwaited(Task task, const std::function<bool()>& may_lend);
 
   void Start();
   void RequestStop();  // any thread
@@ -87,12 +86,11 @@ class Worker final : public Executor {
   std::vector<Task> mailbox_;
   bool asleep_ = false;
   bool closed_ = false;
-  bool lendable_ = false;  // false again once the loop's own thread has woken
+  bool in_sleep_ = false;  // the loop's own thread, whatever has been posted since
   bool lent_ = false;
   bool recalled_ = false;  // another thread has posted while the loop was lent
   std::condition_variable returned_;
   // Of the loop.
-  std::function<bool()> may_lend_;
   Instant sleeps_until_;
   std::exception_ptr failure_;  // of a task on a caller's thread
   std::vector<Task> batch_;

@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <fstream>
 #include <future>
+#include <thread>
 
 #include "decree/node.h"
 #include "kv/base/frame.h"
@@ -39,6 +40,18 @@ TEST_F(EmbeddedNodeTest, BlockingCallsOfAnyClientInsideAHandlerAreRefused) {
   });
   EXPECT_EQ(inside.get_future().get(), std::vector<Errc>(5, Errc::kInvalidArgument));
   EXPECT_EQ(db.Get("k")->value, "v");
+}
+
+TEST_F(EmbeddedNodeTest, AWatchHandlerNeverRunsOnTheThreadOfAWrite) {
+  Client db = node_->client();
+  WatchStream watch = db.Watch({.prefix = "k"}).value();
+  for (int i = 0; i < 200; ++i) {
+    std::promise<std::thread::id> handler;
+    watch.AsyncNext([&](auto&&) { handler.set_value(std::this_thread::get_id()); });
+    for (int other = 0; other < 3; ++other) ASSERT_TRUE(db.Put("other", "v"));  // the watch waits
+    ASSERT_TRUE(db.Put("k", "v"));
+    ASSERT_NE(handler.get_future().get(), std::this_thread::get_id());
+  }
 }
 
 TEST_F(EmbeddedNodeTest, AMemoryBudgetBelowTheMinimumIsRefused) {

@@ -1,7 +1,7 @@
 // When a thread that waits for a task runs it in place of the worker.
 #include <gtest/gtest.h>
 
-#include <atomic>
+#include <csignal>
 #include <future>
 #include <stdexcept>
 #include <string>
@@ -17,20 +17,18 @@ namespace {
 
 class WorkerLendingTest : public testing::Test {
  protected:
-  WorkerLendingTest() {
-    worker_.AllowLending([this] { return may_lend_.load(); });
-    runtime_.Start();
-  }
+  WorkerLendingTest() { runtime_.Start(); }
   bool IsOnCaller() const { return std::this_thread::get_id() == caller_; }
   // Returns whether the calling thread got the task. `task` runs only then.
   bool TryOnCaller(const Task& task) {
     const auto on_caller = std::make_shared<std::promise<bool>>();
     {
       const BlockingCall call;
-      worker_.PostAwaited([this, on_caller, task] {
+      const Task report = [this, on_caller, task] {
         on_caller->set_value(IsOnCaller());
         if (IsOnCaller()) task();
-      });
+      };
+      worker_.PostAwaited(report, [this] { return may_lend_; });
     }
     return on_caller->get_future().get();
   }
@@ -39,7 +37,7 @@ class WorkerLendingTest : public testing::Test {
   }
 
   const std::thread::id caller_ = std::this_thread::get_id();
-  std::atomic<bool> may_lend_{true};
+  bool may_lend_ = true;
   std::promise<bool> result_;
   std::promise<std::string> fatal_;
   Runtime runtime_{{.workers = 1, .on_fatal = [this](const auto& why) { fatal_.set_value(why); }}};
@@ -71,6 +69,17 @@ TEST_F(WorkerLendingTest, ATimerRunsOnTheWorkerAlthoughTheCallerNeverPauses) {
 TEST_F(WorkerLendingTest, ALoopThatMayCallBackIsNotLent) {
   RunOnCaller([this] { may_lend_ = false; });
   for (int i = 0; i < 100; ++i) EXPECT_FALSE(TryOnCaller([] {}));
+}
+
+TEST_F(WorkerLendingTest, TheCallersSignalsWaitUntilItHasReturnedTheLoop) {
+  const auto is_blocked = [] {
+    sigset_t mask;
+    pthread_sigmask(SIG_SETMASK, nullptr, &mask);
+    return sigismember(&mask, SIGTERM) == 1;
+  };
+  RunOnCaller([&] { result_.set_value(is_blocked()); });
+  EXPECT_TRUE(result_.get_future().get());
+  EXPECT_FALSE(is_blocked());
 }
 
 TEST_F(WorkerLendingTest, AFailedTaskStopsTheNodeAndNotTheCaller) {
