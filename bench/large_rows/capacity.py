@@ -5,7 +5,6 @@ There are 64 requests in flight for each node, half of them puts, on a tenth of 
 capacity, capacity-native: three nodes of 0.2 cores with 32 shards become six. Valkey runs a primary
 and another primary's replica under each quota.
 capacity-auto: as capacity, but the store has one shard until the nodes join.
-auto-saturated: three nodes with `--shards auto` after two minutes, beside three with four shards.
 """
 import contextlib
 import time
@@ -122,19 +121,3 @@ HTTP = Join("three to six", at_least(1.6))
 NATIVE = Join("three to six, native", http=False)
 VALKEY = Join("three to six, Valkey")
 AUTO = Join("three to six, auto", shards=1)
-
-
-def auto_saturated(subject: Subject) -> Iterator[Figure]:
-    period_s = subject.sizes.capacity_period_s
-    with cpu_limits() as limit, three_nodes(subject, 1, limit, _CORES) as auto, three_nodes(
-            subject, 4, limit, _CORES) as fixed, contextlib.ExitStack() as stack:
-        auto.configure(split="on")
-        loads = [stack.enter_context(load_nodes(subject, one.nodes)) for one in (auto, fixed)]
-        for periods in (24, 6):
-            intervals.end_interval_after(periods * period_s, *loads)
-        of_auto, of_fixed = (load.finish() for load in loads)
-        yield Figure("saturated auto: shards", len(auto.shards()))
-    yield Figure("saturated auto: requests/s", of_auto[1].rate)
-    yield Figure("saturated auto: rate / four fixed shards", of_auto[1].rate / of_fixed[1].rate,
-                 at_least(0.9))
-    yield Figure("saturated auto: failed requests", sum(one.failed for one in of_auto), at_most(0))

@@ -4,9 +4,9 @@ import time
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
-from . import (bulk, bulk_options, busy_watch, capacity, contention, dips, distance, embedded,
-               expiry, failover, floor, harness, http_rates, idle, large_shard, memory, move,
-               native, overload, peers, placement, python_writes, range_commit, ranges, rates,
+from . import (auto_shards, bulk, bulk_options, busy_watch, capacity, contention, dips, distance,
+               embedded, expiry, failover, floor, harness, http_rates, idle, large_shard, memory,
+               move, native, overload, peers, placement, python_writes, range_commit, ranges, rates,
                read_cost, read_leases, rebalance, reclaim, request_cpu, restart, restore, scale_out,
                small, snapshots, space, split, tail, tenfold, tombstones, watch, weak_node)
 from .rebalance import Scenario
@@ -106,7 +106,7 @@ ROWS = {
     "capacity-weak": Row((weak_node.join,), max_rounds=None, default=False),
     "capacity-weak-layouts": Row((weak_node.layouts,), max_rounds=None, default=False),
     "capacity-auto": Row((capacity.AUTO.measure,), max_rounds=None, default=False),
-    "auto-saturated": Row((capacity.auto_saturated,), max_rounds=None, default=False),
+    "auto-saturated": Row((auto_shards.measure,), max_rounds=None, default=False),
     "dips": Row((dips.measure,), max_rounds=None, default=False),
     "move": Row((move.measure,)),
     "deletes": Row((tombstones.measure,)),
