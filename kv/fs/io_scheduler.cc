@@ -20,7 +20,7 @@ constexpr Duration kSlice = 250us;
 // The kernel often queues a woken thread behind this one. A lower priority would avoid that, but
 // this thread could then starve while it holds a lock.
 constexpr Duration kYieldInterval = 30us;
-// Whoever keeps the CPU for so long serves no single request, and would take it at every yield.
+// After a yield this long, the slice yields no more: a busy thread would take the CPU each time.
 constexpr Duration kLongYield = 1ms;
 
 thread_local PacedScope* paced_scope = nullptr;
