@@ -40,9 +40,10 @@ def _compare(subject: Subject, limit: Limit, nodes: int, workers: int) -> Iterat
         load = capacity.load_nodes(subject, cluster.nodes)
         return intervals.measure(load, period_s / 10, periods * period_s)
 
+    counts: list[int | str] = [*_FIXED[nodes], "auto"]
     with contextlib.ExitStack() as stack:
         *fixed, auto = (stack.enter_context(_cluster(subject, limit, shards, nodes, workers))
-                        for shards in (*_FIXED[nodes], "auto"))
+                        for shards in counts)
         yield Figure(f"{name}: failed requests", saturate(auto, 12).failed, at_most(0))
         yield Figure(f"{name}: shards", len(auto.shards()))
         turns = [[saturate(one, 0.2).rate for one in (auto, *fixed)] for _ in range(_TURNS)]
