@@ -4,11 +4,12 @@ import time
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
-from . import (auto_shards, bulk, bulk_options, busy_watch, capacity, contention, dips, distance,
-               embedded, expiry, failover, floor, harness, http_rates, idle, large_shard, memory,
-               move, native, overload, peers, placement, python_writes, range_commit, ranges, rates,
-               read_cost, read_leases, rebalance, reclaim, request_cpu, restart, restore, scale_out,
-               small, snapshots, space, split, tail, tenfold, tombstones, watch, weak_node)
+from . import (auto_shards, bulk, bulk_options, busy_watch, capacity, contention, defaults, dips,
+               distance, embedded, expiry, failover, floor, harness, http_rates, idle, large_shard,
+               memory, move, native, overload, peers, placement, python_writes, range_commit,
+               ranges, rates, read_cost, read_leases, rebalance, reclaim, request_cpu, restart,
+               restore, scale_out, small, snapshots, space, split, tail, tenfold, tombstones, watch,
+               weak_node)
 from .rebalance import Scenario
 from .report import Figure, Report, number
 from .subject import Step, Subject
@@ -84,6 +85,7 @@ ROWS = {
     "tail-compact": Row((tail.compact,), filled=True, max_rounds=None),
     "sustained": Row((tail.sustained_puts,), filled=True, max_rounds=None, default=False),
     "memory": Row((memory.measure,)),
+    "defaults": Row(defaults.STEPS, max_rounds=None, last=(defaults.count_shards,), default=False),
     "http-small": Row(_beside_etcd(http_rates.SMALL), max_rounds=None),
     "http-txn": Row(_beside_etcd(http_rates.TRANSFERS), max_rounds=None),
     "counter": Row((contention.shared_counter,), max_rounds=None),
