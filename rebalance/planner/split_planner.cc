@@ -201,6 +201,13 @@ bool OutgrowsItsDisk(const ClusterView& view, ShardId shard) {
                              });
 }
 
+// Two shards need twice the log entries and messages of one, on all their replicas. Unlike a
+// transfer, a split therefore gains only if another worker is mostly idle.
+bool CouldSplitRelieve(double load, double busy_load) {
+  constexpr double kMostlyIdle = 0.45;  // below 0.5, towards which old loads are pulled
+  return load <= kMostlyIdle && CouldRelieve(load, busy_load);
+}
+
 // Those with more than a worker's share of the requests. Transfers and moves can spread the others.
 std::vector<ShardId> FindSaturatingShards(const ClusterView& view) {
   constexpr double kNoiseFactor = 1.2;
@@ -230,7 +237,7 @@ std::vector<ShardId> FindSaturatingShards(const ClusterView& view) {
         load.worker_ops_per_s() < kMinOpsToSpread)
       continue;
     const std::vector<double>& loads = leader->second;
-    if (CouldRelieve(least_load, loads[WorkerIndexOf(shard.id, loads.size())]))
+    if (CouldSplitRelieve(least_load, loads[WorkerIndexOf(shard.id, loads.size())]))
       found.push_back(shard.id);
   }
   return found;

@@ -152,6 +152,19 @@ TEST(LoadTrackerTest, ASaturatedWorkerSplitsItsShardForOtherNodesOrWorkers) {
   }
 }
 
+TEST(LoadTrackerTest, AShardWithBusyFollowersSplitsOnlyForAnIdleWorker) {
+  for (const std::uint32_t workers : {1, 2}) {
+    BusyCluster cluster(3, 1, 9'000);
+    for (auto& [id, node] : cluster.truth.nodes) {
+      node.workers = workers;
+      node.max_ops_per_s = 3'500;
+    }
+    cluster.AllowSplits();
+    cluster.Run(4min);
+    EXPECT_EQ(cluster.shards() > 1, workers > 1) << cluster.counts().last_reason;
+  }
+}
+
 TEST(LoadTrackerTest, ALongSaturatedShardSplitsOnceThatIsAllowed) {
   BusyCluster cluster(3, 1, 12'000);
   cluster.Run(30min);
