@@ -1,11 +1,24 @@
 #include "kv/fs/io_scheduler.h"
 
 #include <gtest/gtest.h>
+#include <sched.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include <vector>
 
 #include "kv/fs/background_pool.h"
 #include "kv/fs/files.h"
+
+namespace {
+thread_local int yields_of_this_thread = 0;
+}  // namespace
+
+// NOLINTNEXTLINE(readability-*): the C library dictates this name.
+extern "C" int sched_yield() noexcept {
+  ++yields_of_this_thread;
+  return static_cast<int>(syscall(SYS_sched_yield));
+}
 
 namespace decree::store {
 namespace {
@@ -36,6 +49,27 @@ TEST(IoSchedulerTest, AJobPausesOnlyForClientsAndUnlessItIsUrgent) {
   EXPECT_GT(RunPacedJob(IoPriority::kNormal, true).background_paused, 0s);
   EXPECT_EQ(RunPacedJob(IoPriority::kNormal, false).background_paused, 0s);
   EXPECT_EQ(RunPacedJob(IoPriority::kUrgent, true).background_paused, 0s);
+}
+
+// Of a job that ends at its first yield, or when it has run for `limit`.
+bool YieldsCpu(bool clients, double worker_load, Duration limit) {
+  IoScheduler scheduler;
+  const auto activity = std::make_shared<ClientActivity>();
+  if (clients) activity->OnRequest(Instant{INT64_MAX / 2});
+  scheduler.SetClients(activity);
+  scheduler.OnWorkerLoad(worker_load);
+  const PacedScope paced(scheduler, [] { return IoPriority::kNormal; });
+  yields_of_this_thread = 0;
+  while (yields_of_this_thread == 0 && CountsOf(scheduler).background_running < limit) {
+    YieldToRequests();
+  }
+  return yields_of_this_thread > 0;
+}
+
+TEST(IoSchedulerTest, ASliceYieldsItsCpuOnlyForClientsOfWorkersWithSpareTime) {
+  EXPECT_TRUE(YieldsCpu(/*clients=*/true, 0.5, 5s));
+  EXPECT_FALSE(YieldsCpu(/*clients=*/true, 0.9, 5ms));
+  EXPECT_FALSE(YieldsCpu(/*clients=*/false, 0.5, 5ms));
 }
 
 class PieceRecorder : public File {

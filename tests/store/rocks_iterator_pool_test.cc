@@ -84,6 +84,24 @@ TEST_F(IteratorPoolTest, NoIteratorFromBeforeACompactionIsKept) {
   EXPECT_EQ(idle(), 0);
 }
 
+// RocksDB starts these by itself, so only its listener hears of them.
+TEST_F(IteratorPoolTest, AnAutomaticFlushOrCompactionDropsIdleIterators) {
+  rocksdb::DB& db = database_->db();
+  for (const char* value : {"1", "2"}) {
+    Write("k1", value);
+    Cursor("l").reset();
+    ASSERT_EQ(idle(), 1);
+    ASSERT_TRUE(db.Flush({}).ok());
+    // A flush may return before its listeners have run.
+    ASSERT_TRUE(db.PauseBackgroundWork().ok() && db.ContinueBackgroundWork().ok());
+    EXPECT_EQ(idle(), 0);
+  }
+  Cursor("l").reset();
+  ASSERT_EQ(idle(), 1);
+  ASSERT_TRUE(db.CompactRange({}, nullptr, nullptr).ok());
+  EXPECT_EQ(idle(), 0);
+}
+
 TEST_F(IteratorPoolTest, ADiskKeepsFewIteratorsAndAClosedDatabaseNone) {
   std::vector<std::unique_ptr<RowCursor>> cursors;
   std::generate_n(std::back_inserter(cursors), 100, [this] { return Cursor("l"); });
