@@ -1,6 +1,7 @@
 """Steady reads and writes over HTTP, and the memory of what was acknowledged."""
 import http.client
 import itertools
+import os
 import random
 import select
 import threading
@@ -8,6 +9,10 @@ import time
 import urllib.parse
 
 from harness import Failure, expect, http_call
+
+# ThreadSanitizer slows a node severalfold, and freezes it for seconds while it loads symbols for
+# suppressions. The default timeout of 2 s would then fail requests that are only late.
+_QUERY = "?timeout=9s" if "TSAN_OPTIONS" in os.environ else ""
 
 
 def kv(key):
@@ -47,12 +52,11 @@ class Load(Threads):
     read must see the last acknowledged value, or one of unknown outcome.
     """
 
-    def __init__(self, cluster, threads=4, keys=50, prefix="load", query=""):
+    def __init__(self, cluster, threads=4, keys=50, prefix="load"):
         super().__init__(threads)
         self.cluster = cluster
         self.keys = keys
         self.prefix = prefix  # two loads of one cluster do not share keys
-        self.query = query
         self.possible = {}  # key -> values that a read may show
         self.open_outcomes = {}  # key -> values that may still arrive at any later time
         self.acknowledged = 0
@@ -110,7 +114,7 @@ class Load(Threads):
             connection = http.client.HTTPConnection("127.0.0.1", port, timeout=10)
             connections[port] = connection
         try:
-            connection.request(method, target + self.query, body=body)
+            connection.request(method, target + _QUERY, body=body)
             response = connection.getresponse()
             return response.status, response.read()
         except ConnectionRefusedError:  # killed a moment ago: certainly not sent

@@ -11,9 +11,7 @@ SHARDS = 8
 
 def test_a_rolling_restart_under_load_fails_no_request(cluster):
     nodes = cluster.of(3, SHARDS)
-    # ThreadSanitizer freezes a starting node for seconds, while it loads symbols for suppressions.
-    query = "?timeout=9s" if "TSAN_OPTIONS" in os.environ else ""
-    with Load(cluster, query=query) as load:
+    with Load(cluster) as load:
         for node in nodes:
             os.kill(node.process.pid, signal.SIGTERM)  # no client knows of it
             status = node.ended()
