@@ -93,7 +93,6 @@ void Replica::Core::Dispatch(const Member& from, Message& message) {
 void Replica::Core::Tick(Instant now) {
   now_ = now;
   if (lead_.holders.Expire(now)) CountVotes();
-  EndReadIndexRequests();
   switch (role_) {
     case Role::kLeader:
       LeaderTick();
@@ -117,6 +116,7 @@ void Replica::Core::Settle() {
   }
   if (role_ == Role::kCandidate && campaign_.fixed) ContinueRecovery();
   if (role_ == Role::kLeader && lead_.transfer) ContinueTransfer();
+  EndReadIndexRequests();
 }
 
 Output Replica::Core::TakeOutput() {

@@ -180,10 +180,11 @@ struct ConfirmedRead {
 
 struct OpenReadIndex {
   ReadId id = 0;
-  std::uint64_t number = 0;  // of its ReadIndexRequest
+  Ballot ballot;             // of its ReadIndexRequest
+  std::uint64_t number = 0;  // likewise
   Instant deadline;
   std::optional<Slot> index = {};  // from the reply
-  DECREE_FIELDS(id, number, deadline.ns, index)
+  DECREE_FIELDS(id, ballot, number, deadline.ns, index)
 };
 
 struct ReadState {

@@ -28,7 +28,7 @@ void Replica::Core::RequestReadIndex(Instant now, ReadId id) {
   const Member* leader = ReadIndexSource();
   if (leader == nullptr) return out_.reads.push_back({id, false});
   const ReadIndexRequest request{promised_, read_lease_.incarnation(), ++reads_.last_request};
-  reads_.requests.push_back({id, request.number, now + options_.election_min});
+  reads_.requests.push_back({id, request.ballot, request.number, now + options_.election_min});
   Send(*leader, request);
 }
 
@@ -64,7 +64,6 @@ void Replica::Core::OnReadIndexReply(const Member& from, const ReadIndexReply& m
     reads_.lacked_index = std::max(reads_.lacked_index, m.index.value_or(Slot{}));
     open->deadline = now_;
   }
-  EndReadIndexRequests();
 }
 
 Instant Replica::Core::ReadIndexDeadline() const {
@@ -76,7 +75,9 @@ void Replica::Core::EndReadIndexRequests() {
   std::erase_if(reads_.requests, [this](const OpenReadIndex& open) {
     DECREE_CHECK(!open.index || *open.index <= chosen_);
     const bool ready = open.index && *open.index <= applied_;
-    if (!ready && now_ < open.deadline) return false;
+    // A leader that was replaced may be dead, and its successor can serve the read now.
+    const bool may_complete = now_ < open.deadline && (open.index || open.ballot == promised_);
+    if (!ready && may_complete) return false;
     out_.reads.push_back({open.id, ready});
     return true;
   });

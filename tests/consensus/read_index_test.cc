@@ -59,6 +59,13 @@ TEST_F(ReadIndexTest, AReadFailsIfItIsRefusedOrLacksASlotOrGetsNoReply) {
   EXPECT_EQ(std::ranges::count(follower_->reads, true, &ReadReady::ok), 0);
 }
 
+TEST_F(ReadIndexTest, AReadDoesNotWaitForALeaderThatWasReplaced) {
+  Ask(7);
+  follower_.Get(3, Heartbeat{B(1, 2, 3), {}, 0});
+  ASSERT_EQ(follower_->reads.size(), 1U);
+  EXPECT_FALSE(follower_->reads[0].ok);
+}
+
 TEST_F(ReadIndexTest, AFollowerThatLagsAsksNoMoreUntilItHasCaughtUp) {
   follower_.Get(2, ReadIndexReply{Ask(7), Slot{3}});
   EXPECT_EQ(follower_.replica().ReadIndexSource(), nullptr);
