@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <atomic>
 #include <cerrno>
+#include <csignal>
 #include <map>
 #include <mutex>
 
@@ -60,7 +61,19 @@ SignalBlock::SignalBlock() {
   ::pthread_sigmask(SIG_BLOCK, &blocked, &before_);
 }
 
-SignalBlock::~SignalBlock() { ::pthread_sigmask(SIG_SETMASK, &before_, nullptr); }
+// A write that failed meanwhile has returned its error, and its signal would now end the program.
+SignalBlock::~SignalBlock() {
+  sigset_t of_writes;
+  sigemptyset(&of_writes);
+  for (const int signal : {SIGPIPE, SIGXFSZ}) {
+    if (sigismember(&before_, signal) == 0) sigaddset(&of_writes, signal);
+  }
+  const int error = errno;
+  const timespec no_wait = {};
+  while (::sigtimedwait(&of_writes, nullptr, &no_wait) > 0) continue;
+  errno = error;
+  ::pthread_sigmask(SIG_SETMASK, &before_, nullptr);
+}
 
 ForkDetector::ForkDetector() : generation_(ProcessForkState().generation) {}
 

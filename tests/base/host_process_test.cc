@@ -6,6 +6,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <csignal>
+
 namespace decree {
 namespace {
 
@@ -20,6 +22,20 @@ bool HoldsInAChild(const std::function<bool()>& condition) {
   if (child == 0) _exit(condition() ? 0 : 1);
   int status = -1;
   return waitpid(child, &status, 0) == child && status == 0;
+}
+
+bool SurvivesSignalInABlock(int signal) {
+  return HoldsInAChild([signal] {
+    if (std::signal(signal, SIG_DFL) == SIG_ERR) return false;
+    const SignalBlock block;
+    return std::raise(signal) == 0;
+  });
+}
+
+TEST(HostProcessTest, ABlockDiscardsOnlyTheSignalsOfFailedWrites) {
+  EXPECT_TRUE(SurvivesSignalInABlock(SIGXFSZ));
+  EXPECT_TRUE(SurvivesSignalInABlock(SIGPIPE));
+  EXPECT_FALSE(SurvivesSignalInABlock(SIGTERM));
 }
 
 TEST(HostProcessTest, ANewThreadTakesOnlySignalsForFaults) {
