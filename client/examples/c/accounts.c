@@ -68,7 +68,7 @@ int main(int argc, char** argv) {
     fprintf(stderr, "usage: accounts DIRECTORY | decree://HOST:PORT\n");
     return 2;
   }
-  const char* const settings[] = {"shards=4", NULL};
+  const char* const settings[] = {"workers=1", NULL};
   decree_t* db = NULL;
   check(strstr(argv[1], "://") != NULL ? decree_connect(argv[1], &db, &error)
                                        : decree_open(argv[1], settings, &db, &error));

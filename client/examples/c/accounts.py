@@ -97,7 +97,7 @@ class Store:
         if "://" in target:
             call(lib.decree_connect, target.encode(), byref(self.db))
         else:
-            settings = (c_char_p * 2)(b"shards=4", None)
+            settings = (c_char_p * 2)(b"workers=1", None)
             call(lib.decree_open, target.encode(), settings, byref(self.db))
 
     def close(self) -> None:
