@@ -1,7 +1,7 @@
 """Row peers: an embedded node beside RocksDB, LMDB and SQLite (bench/micro/embedded_bench.cc).
 
-decree-N is a single node with N shards, and trio-N one of three. The stores take turns, and the
-first round only warms them up.
+decree-N is a single node with N shards, and trio-N one of three with leases on. The stores take
+turns, and the first round only warms them up.
 """
 import collections
 import json

@@ -28,8 +28,15 @@ void AwaitBalance(const Client& db) {
   }
 }
 
+// A member has leases, because the benchmarks of clusters measure its local reads.
+NodeOptions AsMember(NodeOptions options) {
+  options.listen = "127.0.0.1:0";
+  options.leases = true;
+  return options;
+}
+
 std::vector<std::unique_ptr<Node>> OpenFirstNode(NodeOptions options, bool listens) {
-  if (listens) options.listen = "127.0.0.1:0";
+  if (listens) options = AsMember(std::move(options));
   std::vector<std::unique_ptr<Node>> nodes;
   nodes.push_back(Node::Open(std::move(options)).value());
   return nodes;
@@ -47,8 +54,7 @@ DecreeStore::DecreeStore(const std::string& directory, std::uint32_t shards, std
 }
 
 void DecreeStore::GrowTo(std::size_t nodes) {
-  NodeOptions options;
-  options.listen = "127.0.0.1:0";
+  NodeOptions options = AsMember({});
   options.join = {"127.0.0.1:" + std::to_string(nodes_.front()->rpc_port())};
   while (nodes_.size() < nodes) {
     options.dirs = {directory_ + "/" + std::to_string(nodes_.size())};
