@@ -139,6 +139,15 @@ TEST_F(RocksOpeningTest, VerifyReadsCurrentAndTheManifest) {
   ExpectBlames(verify(), rows_.path + "/CURRENT");
 }
 
+// The open table no longer needs its end, so reading every row shows nothing.
+TEST_F(RocksOpeningTest, ACutTableWouldNotOpenAgain) {
+  const RowsState state = StateOf(database_->layers().stored());
+  const std::string table = rows_.path + "/" + *state.tables.value().begin();
+  std::filesystem::resize_file(table, std::filesystem::file_size(table) - 1);
+  ExpectBlames(database_->VerifyManifest(), table);
+  EXPECT_EQ(reports_, 1);
+}
+
 TEST_F(RocksOpeningTest, FlushesAndCompactionsAreNotTakenForDamage) {
   std::atomic<bool> writing{true};
   std::thread checker([&] {

@@ -13,6 +13,7 @@
 #include "kv/base/bug.h"
 #include "kv/base/check.h"
 #include "kv/engine/rocksdb/files/rocks_directory.h"
+#include "kv/engine/rocksdb/integrity/rocks_verify.h"
 #include "kv/engine/rocksdb/read/rocks_view.h"
 #include "kv/state/state_machine.h"
 
@@ -155,7 +156,10 @@ Status CheckManifest(const RocksDatabase& database) {
   for (int i = 1; i < kAttempts && WouldBlock(checked); ++i) {
     checked = CheckSettledManifest(database);
   }
-  return checked;
+  if (!checked) return checked;
+  // A file that is open can lose its end, and still serve every row.
+  const rocksdb::Status sizes = CheckDataFiles(database.db());
+  return sizes.ok() ? Status() : RocksError(sizes, database.path());
 }
 
 // A checkpoint has a link to each table that was live when its manifest was measured.
