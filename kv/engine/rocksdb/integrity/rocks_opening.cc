@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <boost/algorithm/string/replace.hpp>
 #include <cstdint>
+#include <format>
 #include <utility>
 #include <vector>
 
@@ -69,7 +70,7 @@ Error NameDamagedTable(const RocksShared& shared, const std::string& path, const
   std::string detail = error.detail();
   for (const std::string& name : *names) {
     if (!name.ends_with(".sst")) continue;
-    const std::string table = PathIn(path, name);
+    const std::string table = std::format("{}/{}", path, name);
     if (rocksdb::SstFileReader(shared.ReadOnlyRowOptions()).Open(table).IsCorruption()) {
       detail += "; " + table + " is not a whole table";
     }
