@@ -5,11 +5,11 @@ import collections
 import contextlib
 import importlib
 import io
+import multiprocessing.connection
 import os
 import sys
 import time
 import traceback
-from concurrent import futures
 
 from harness import Cluster, Failure, Skipped, die_with_parent, expect
 
@@ -50,29 +50,45 @@ def run_one(name, test, build):
             return "failed"
 
 
-def run_captured(name, test, build):
-    """In a process of its own, so that what it prints stays in one piece."""
+def run_in_child(name, test, build, results):
+    """Sends its outcome and its output, in one piece. The threads that a failed test leaves behind
+    would keep an ordinary exit waiting for ever."""
+    die_with_parent()
     with contextlib.redirect_stdout(io.StringIO()) as output:
         outcome = run_one(name, test, build)
-    return outcome, output.getvalue()
+    results.send((outcome, output.getvalue()))
+    os._exit(0)
+
+
+def run_batch(tests, build, jobs):
+    """Yields the outcomes. Each test has a process of its own."""
+    waiting, running = collections.deque(tests), {}
+    while waiting or running:
+        while waiting and len(running) < jobs:
+            name, test = waiting.popleft()
+            reader, writer = multiprocessing.Pipe(duplex=False)
+            child = multiprocessing.get_context("fork").Process(
+                target=run_in_child, args=(name, test, build, writer))
+            child.start()
+            writer.close()
+            running[reader] = name, child
+        for reader in multiprocessing.connection.wait(running):
+            name, child = running.pop(reader)
+            try:
+                outcome, output = reader.recv()
+            except EOFError:
+                outcome, output = "failed", f"[FAILED] {name}: its process died\n"
+            child.join()
+            print(output, end="", flush=True)
+            yield outcome
 
 
 def run_all(tests, build, jobs):
     """How many ended in each way. Most of a test is waiting, so several run at a time; those that
     want the machine for themselves come last, one by one."""
     together = [(name, test) for name, test in tests if group_of(test) != "alone"]
-    outcomes = collections.Counter()
-    with futures.ProcessPoolExecutor(jobs, initializer=die_with_parent) as pool:
-        runs = [pool.submit(run_captured, name, test, build) for name, test in together]
-        for run in futures.as_completed(runs):
-            outcome, output = run.result()
-            print(output, end="", flush=True)
-            outcomes[outcome] += 1
-    for name, test in tests:
-        if group_of(test) == "alone":
-            outcomes[run_one(name, test, build)] += 1
-            sys.stdout.flush()
-    return outcomes
+    alone = [(name, test) for name, test in tests if group_of(test) == "alone"]
+    return collections.Counter([*run_batch(together, build, jobs), *run_batch(alone, build, 1)])
 
 
 def group_of(test):

@@ -6,7 +6,7 @@ import re
 import signal
 import time
 
-from harness import expect, wait_until
+from harness import Failure, expect, wait_until
 from load import Load, keys_of_every_shard, kv
 from machines import hurtable, set_faults
 from peer import Peer
@@ -153,6 +153,10 @@ def test_scenario_37_a_removed_replica_cannot_win(cluster):
         removed, other = (node for node in nodes if node is not leader)
         for node in (leader, other, target):
             network.separate(removed, node)
+        # A move that is sent to a placement leader which was just cut off has an unknown outcome.
+        wait_until("the placement leader is not the node that is cut off",
+                   lambda: other.get_json("/v1/admin/cluster")["leader"] != removed.id, 30,
+                   retry_on=(Failure,))
         reader = Reader(removed, "k")
         move = _start_move(other, removed, target)
         wait_until("it is replaced", lambda: _stage(other, move) == "done", 60)
