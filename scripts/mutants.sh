@@ -44,6 +44,7 @@ declare -A tests=(
   [ANSWERED_BEFORE_PUBLISHED]=${node}DirectReaderTest.AWriteIsPublished*
   [TTL_IF_NEW_RENEWED]="build-bugs/tests/embedding/embedding_test --gtest_filter=*.OnlyANewC*"
   [EPHEMERAL_NODE_AWAITED]=${scenario/Split/Ephemeral}AllOfThem*
+  [MOVE_STARTS_WHILE_PAUSED]=${scenario/Split/Status}APause*
   [MINORITY_IGNORED]=${scenario/Split/Ephemeral}AllOfThem*
   [NEW_NODE_READY_AT_ONCE]=${scenario/Split/Ephemeral}ANewNode*
   [READ_INDEX_BEFORE_BARRIER]=${core}ReadIndexLeaderTest.AnswersOnly*

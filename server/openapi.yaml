@@ -544,8 +544,17 @@ paths:
       parameters: [{$ref: '#/components/parameters/idempotencyKey'}]
       requestBody:
         required: true
-        content: {application/json: {schema: {type: object, required: [nodes], properties: {nodes: {type: array, minItems: 1, items: {$ref: '#/components/schemas/Id'}}}}}}
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [nodes]
+              properties:
+                nodes: {type: array, minItems: 1, items: {$ref: '#/components/schemas/Id'}}
+                safe: {$ref: '#/components/schemas/Safe'}
+                dry_run: {$ref: '#/components/schemas/DryRun'}
       responses:
+        '200': {$ref: '#/components/responses/Accepted'}
         '202': {$ref: '#/components/responses/Accepted'}
         '422': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
@@ -563,8 +572,10 @@ paths:
               type: object
               properties:
                 for_s: {type: integer, minimum: 1}
-                safe: {type: boolean, description: 'With for_s: return 409 if a group could not write without this node and those in maintenance'}
+                safe: {$ref: '#/components/schemas/Safe'}
+                dry_run: {$ref: '#/components/schemas/DryRun'}
       responses:
+        '200': {$ref: '#/components/responses/Accepted'}
         '202': {$ref: '#/components/responses/Accepted'}
         '422': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
@@ -1068,6 +1079,32 @@ paths:
         '409': {$ref: '#/components/responses/Problem'}
         '422': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/moves:pause:
+    parameters: [{$ref: '#/components/parameters/timeout'}]
+    post:
+      tags: [moves]
+      operationId: pauseAllMoves
+      summary: Pause every move, and start no move, repair or split. The settings stay as they are
+      parameters: [{$ref: '#/components/parameters/idempotencyKey'}]
+      responses:
+        '200':
+          description: The new state
+          content: {application/json: {schema: {type: object, required: [moves_paused], properties: {moves_paused: {type: boolean}}}}}
+        '422': {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/moves:resume:
+    parameters: [{$ref: '#/components/parameters/timeout'}]
+    post:
+      tags: [moves]
+      operationId: resumeAllMoves
+      summary: Resume every move, and let new ones start
+      parameters: [{$ref: '#/components/parameters/idempotencyKey'}]
+      responses:
+        '200':
+          description: The new state
+          content: {application/json: {schema: {type: object, required: [moves_paused], properties: {moves_paused: {type: boolean}}}}}
+        '422': {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/admin/moves/{id}:
     parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/timeout'}]
     get:
@@ -1284,14 +1321,15 @@ components:
                 Decree-Node: {$ref: '#/components/headers/Node'}, Decree-Cluster: {$ref: '#/components/headers/Cluster'}}
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     Accepted:
-      description: Accepted; the change proceeds in the background
+      description: With 202, the change proceeds in the background. A dry run gets 200
       content:
         application/json:
           schema:
             type: object
             properties:
               note: {type: string, description: 'For a drain, why no replicas are moving yet; for maintenance, a warning if the node is the only voter of a shard'}
-              warning: {type: string, description: 'For maintenance, the groups that could not write if the node stopped'}
+              survives: {type: string, description: 'For a drain or maintenance, the losses that the cluster still survives'}
+              warning: {type: string, description: 'Why the request needs `safe` set to false'}
               draining: {type: boolean, description: 'An undrain has ended only the maintenance of a draining node'}
               disk: {$ref: '#/components/schemas/Id'}
   schemas:
@@ -1306,6 +1344,8 @@ components:
         The sibling field without the `_text` suffix, worded for display. The wording may change
         between releases, so do not parse it.
     Switch: {type: string, enum: ['on', 'off']}
+    Safe: {type: boolean, description: 'Unless it is false, a request gets 409 instead of ending a quorum or the tolerance of the loss of a zone'}
+    DryRun: {type: boolean, description: 'Change nothing, and answer 200 with what the cluster would still survive'}
     ErrorCode:
       type: string
       description: For an unknown code, act on `retryable` and `outcome`
@@ -1454,6 +1494,7 @@ components:
         failures_tolerated: {type: integer, description: 'Further voters that every group can lose, or -1 if one cannot write'}
         nodes_degraded: {type: object, additionalProperties: {type: string}, description: 'By node ID, a voter of one of its groups that is behind or on a full disk'}
         shards_healthy: {type: integer}
+        shards_unavailable: {type: integer, description: 'Shards whose usable voters are no majority. The first alarm then names them, and the nodes to bring back'}
         shards_under_replicated: {type: integer}
         shards_leaderless: {type: integer}
         shards_missing_copies: {type: integer, description: 'Shards with too few live replicas, counting both voters and learners'}
@@ -1468,10 +1509,12 @@ components:
             properties:
               node: {$ref: '#/components/schemas/Id'}
               disk: {type: [integer, 'null'], description: Null if the whole node is dead}
-              starts_in_s: {type: [integer, 'null'], description: '0 if repair is due; null if it is switched off or no node can take the replicas'}
+              starts_in_s: {type: [integer, 'null'], description: '0 if repair is due; null if it is switched off or paused, its shards have no quorum, or no node can take the replicas'}
               reason: {type: string}
         replicas_stale: {type: integer, description: 'Replicas on restored disks that do not vote until they are replaced'}
         moves_active: {type: integer}
+        moves_paused: {type: boolean, description: 'All moves are paused'}
+        warnings: {type: array, items: {type: string}, description: 'Risks that need no alarm, such as too few replicas'}
         rebalance: {$ref: '#/components/schemas/Switch'}
         repair: {$ref: '#/components/schemas/Switch'}
         drain: {$ref: '#/components/schemas/Switch'}
@@ -1494,21 +1537,21 @@ components:
           items: {$ref: '#/components/schemas/Id'}
         alarms:
           type: array
-          description: Stalled moves, digest mismatches, stale backups, failed pruning, wrong clocks, full, slow or restored disks, shards or snapshots near a limit, certificates that expire within two weeks, and zones or nodes with `all_shards` that have too many voters. A mismatch that a move found is cleared when a later move of the shard succeeds, any other by a later comparison. An alarm that concerns no move has move 0
+          description: Faults that need an operator, the most urgent first. A mismatch that a move found is cleared when a later move of the shard succeeds, any other by a later comparison
           items:
             type: object
-            required: [shard, move, reason]
+            required: [kind, node, shard, move, reason]
             properties:
-              shard: {$ref: '#/components/schemas/ShardId'}
-              move: {$ref: '#/components/schemas/Id'}
+              shard: {$ref: '#/components/schemas/NullableShardId', description: 'The first of the shards that it concerns'}
+              move: {$ref: '#/components/schemas/NullableId'}
               peer: {type: integer, description: 'With `link_down` and `link_slow`, the other end of the link'}
               kind:
                 type: string
-                description: Absent for an alarm about a move or differing replicas
                 x-extensible-enum: [all_shards_majority, all_shards_unmet, backup_prune_failed, backup_stale,
-                                    certificate_expiry, clock_skew, disk_full, disk_slow,
-                                    link_down, link_slow, node_slow, node_unreachable, node_unsteady, read_only,
-                                    replica_damaged, replica_stuck, shard_limit, snapshot_limit, zone_majority]
+                                    certificate_expiry, clock_skew, copy_repeated, disk_full, disk_slow,
+                                    link_down, link_slow, move_slow, move_stalled, node_restored, node_slow,
+                                    node_unreachable, node_unsteady, read_only, replica_damaged, replica_stuck,
+                                    replicas_differ, shard_limit, shards_unavailable, snapshot_limit, zone_majority]
               limit: {type: string, description: 'For `shard_limit` and `snapshot_limit`, the name of the limit'}
               node: {type: [integer, 'null']}
               reason: {type: string}
@@ -1550,6 +1593,7 @@ components:
               replicas: {type: integer}
               replica_bytes: {type: integer, description: 'Estimated size of its replicas on disk'}
               high: {type: boolean, description: 'It is full or above its high mark'}
+        alive: {type: boolean, description: 'It has just reported to the placement leader, whatever its state'}
         health: {type: string, x-extensible-enum: [healthy, slow, unsteady]}
         load: {type: [number, 'null'], description: 'Share of the time in which its workers run or wait for a CPU'}
         speed: {type: number, description: 'Relative to the fastest node. It follows the CPU quota, and is otherwise 1, until the node has been a bottleneck'}
@@ -1590,6 +1634,7 @@ components:
         compacting: {type: boolean, description: 'A replica still stores such keys'}
         epoch: {type: integer}
         leader: {$ref: '#/components/schemas/NullableId'}
+        available: {type: boolean, description: 'Its usable voters are a majority'}
         replicas:
           type: array
           items:
@@ -1636,6 +1681,7 @@ components:
         error_text: {type: [string, 'null'], description: '`error` worded for display (see DisplayText); null if `error` is null'}
         created: {type: integer}
         finished: {type: [integer, 'null']}
+        paused: {type: boolean}
     Goal: {type: string, x-extensible-enum: [replicas, zones, space, all_shards, leaders, load, balance], description: 'What the action improves'}
     Plan:
       type: object
@@ -1707,7 +1753,7 @@ components:
             (the outcome lists the changes), node_up, node_dead, node_drain, node_drained, format_level,
             node_remove, node_maintain, node_ephemeral; disk_drain, disk_undrain, disk_remove;
             move_ followed by a stage, move_cancel, move_pause,
-            move_resume; leader_transfer (by the balancer, a plan or an operator; leader changes
+            move_resume, moves_pause, moves_resume; leader_transfer (by the balancer, a plan or an operator; leader changes
             caused by elections and cutovers are not logged); shard_recovered, shard_lost (after
             unsafe recovery); replicas_differ, replicas_equal (results of a comparison).
         shard: {$ref: '#/components/schemas/NullableShardId'}

@@ -34,7 +34,7 @@ BenchCluster::BenchCluster(Context& context, const BenchArgs& args,
   options_ = local_ ? ClientOptions{local_->Endpoints()} : OrThrow(context.ConnectOptions());
   options_.timeout = timeout;
   db_ = OrThrow(ConnectCounting(options_, counts_));
-  if (local_) AwaitIdle({"moves", "transfers"});
+  if (local_) AwaitIdle(Planned::kNothing);
 }
 
 json::object BenchCluster::Header(const std::string& benchmark) const {
@@ -45,10 +45,10 @@ json::object BenchCluster::Header(const std::string& benchmark) const {
 }
 
 json::object BenchCluster::SaySize() {
-  const json::value cluster = Get("cluster");
-  Say((local_ ? "" : "using a running cluster: ") + Field(cluster, "nodes_up") + " nodes, " +
-      Field(cluster, "shards") + " shards");
-  return {{"nodes", At(cluster, "nodes_up")}, {"shards", At(cluster, "shards")}};
+  const admin::Cluster cluster = Summary();
+  Say((local_ ? "" : "using a running cluster: ") + CellText(cluster.nodes_up) + " nodes, " +
+      CellText(cluster.shards) + " shards");
+  return {{"nodes", cluster.nodes_up}, {"shards", cluster.shards}};
 }
 
 void BenchCluster::Say(const std::string& progress) const {
@@ -74,7 +74,7 @@ std::unique_ptr<HttpPool> BenchCluster::ConnectHttp(HttpPool::Options options) {
     setrlimit(RLIMIT_NOFILE, &files);
   }
   if (!local_) options.keys = OrThrow(client::LoadKeys(OrThrow(context_.ConnectOptions())));
-  const std::vector<std::string> addresses = HttpAddresses(Get("nodes"));
+  const std::vector<std::string> addresses = HttpAddresses(Nodes());
   if (addresses.empty())
     throw BenchFailure({Errc::kUnavailable, "--protocol http: no node serves HTTP"});
   auto pool = std::make_unique<HttpPool>(addresses, options);
@@ -85,14 +85,6 @@ std::unique_ptr<HttpPool> BenchCluster::ConnectHttp(HttpPool::Options options) {
   return pool;
 }
 
-json::value BenchCluster::Call(const char* method, const std::string& path,
-                               const json::object& body) {
-  const AdminReply reply = OrThrow(db_->Admin(method, "/v1/admin/" + path, json::serialize(body)));
-  if (reply.status >= 400) throw BenchFailure({Errc::kConflict, path + ": " + reply.body});
-  boost::system::error_code empty;
-  return json::parse(reply.body, empty);
-}
-
 void BenchCluster::Set(const json::object& settings) {
   Call("PATCH", "settings", settings);
   for (const auto& setting : settings)
@@ -100,11 +92,14 @@ void BenchCluster::Set(const json::object& settings) {
                  << std::endl;
 }
 
-json::value BenchCluster::Move(const json::object& move) {
-  json::value record = Call("POST", "moves", move);
-  const std::string id = Field(record, "id");
-  Await("the end of move " + id, [&] { return MoveEnded(record = Get("moves/" + id)); });
-  return record;
+admin::Move BenchCluster::Move(const admin::MoveRequest& request) {
+  const std::string id = CellText(Call("POST", "moves", ToJson(request)).id);
+  admin::Move move;
+  Await("the end of move " + id, [&] {
+    move = Call<admin::Move>("GET", "moves/" + id);
+    return move.ended();
+  });
+  return move;
 }
 
 void BenchCluster::Await(const std::string& what, const std::function<bool()>& done,
@@ -121,14 +116,16 @@ void BenchCluster::Await(const std::string& what, const std::function<bool()>& d
   throw BenchFailure({Errc::kUnavailable, "timed out waiting for " + what + cause});
 }
 
-void BenchCluster::AwaitIdle(const std::vector<std::string>& plan_lists) {
-  const auto healthy = [this] { return Healthy(Get("cluster"), 1); };
-  const auto empty = [this](const auto& list) {
-    return List(Call("POST", "plan", {}), list).empty();
+void BenchCluster::AwaitIdle(Planned allowed) {
+  const auto healthy = [this] { return Healthy(Summary(), 1); };
+  const auto plan_is_done = [&] {
+    if (allowed == Planned::kAnything) return true;
+    const admin::Plan plan = Plan();
+    return plan.moves.empty() && (allowed == Planned::kNoMove || plan.transfers.empty());
   };
   // A plan is costly, and leaves out the moves that have just begun.
   Await("the cluster to become healthy and idle",
-        [&] { return healthy() && std::ranges::all_of(plan_lists, empty) && healthy(); });
+        [&] { return healthy() && plan_is_done() && healthy(); });
 }
 
 void BenchCluster::Stop() {
@@ -138,14 +135,14 @@ void BenchCluster::Stop() {
     throw BenchFailure({Errc::kIo, "a node did not shut down cleanly"});
 }
 
-bool ServesRequests(const json::value& node) {
-  return At(node, "state") == "up" || At(node, "state") == "draining";
+bool ServesRequests(const admin::Node& node) {
+  return node.state == "up" || node.state == "draining";
 }
 
-std::vector<std::string> HttpAddresses(const json::value& nodes) {
+std::vector<std::string> HttpAddresses(const admin::Nodes& listed) {
   std::vector<std::string> addresses;
-  for (const json::value& node : List(nodes, "nodes")) {
-    if (ServesRequests(node) && At(node, "http") != "") addresses.push_back(Field(node, "http"));
+  for (const admin::Node& node : listed.nodes) {
+    if (ServesRequests(node) && !node.http.empty()) addresses.push_back(node.http);
   }
   return addresses;
 }

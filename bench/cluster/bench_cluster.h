@@ -9,8 +9,10 @@
 #include "bench/cluster/cpu_groups.h"
 #include "bench/cluster/load/bench_client.h"
 #include "bench/cluster/load/http_pool.h"
+#include "bench/cluster/results/report_fields.h"
 #include "bench/demo/demo_cluster.h"
 #include "client/cli/context.h"
+#include "kv/json/admin_moves.h"
 
 namespace decree::cli {
 
@@ -67,17 +69,25 @@ class BenchCluster {
   std::unique_ptr<HttpPool> ConnectHttp(HttpPool::Options options);
 
   // `path` follows /v1/admin/.
-  json::value Call(const char* method, const std::string& path, const json::object& body);
-  json::value Get(const std::string& path) { return OrThrow(GetJson(*db_, "/v1/admin/" + path)); }
+  template <class Resource = admin::Accepted>
+  Parsed<Resource> Call(const char* method, const std::string& path, const json::value& body = {}) {
+    return OrThrow(bulk::CallAdmin<Resource>(*db_, method, path, body));
+  }
+  admin::Cluster Summary() { return Call<admin::Cluster>("GET", "cluster"); }
+  admin::Nodes Nodes() { return Call<admin::Nodes>("GET", "nodes"); }
+  admin::Shards Shards() { return Call<admin::Shards>("GET", "shards"); }
+  Parsed<admin::Settings> Settings() { return Call<admin::Settings>("GET", "settings"); }
+  admin::Plan Plan() { return Call<admin::Plan>("POST", "plan"); }
   // Announces the change, because it affects what is measured.
   void Set(const json::object& settings);
   // Runs a move to its end, and returns its record.
-  json::value Move(const json::object& move);
+  admin::Move Move(const admin::MoveRequest& request);
   // Repeats `done` while it is false or fails.
   static void Await(const std::string& what, const std::function<bool()>& done,
                     double poll_s = 0.1);
-  // Until the cluster is healthy, and these lists of its plan are empty.
-  void AwaitIdle(const std::vector<std::string>& plan_lists);
+  enum class Planned : std::uint8_t { kAnything, kNoMove, kNothing };
+  // Until the cluster is healthy, and its plan holds no more than `allowed`.
+  void AwaitIdle(Planned allowed = Planned::kAnything);
   void Stop();
 
  private:
@@ -88,13 +98,13 @@ class BenchCluster {
   std::shared_ptr<RequestCounts> counts_ = std::make_shared<RequestCounts>();
   ClientOptions options_;
   std::optional<Client> db_;
-  double sync_us_ = 0;
+  std::optional<double> sync_us_;  // of a local cluster only
   json::object daemon_;
 };
 
-// Of /v1/admin/nodes: whether a node takes requests, and the HTTP addresses of those that do.
-bool ServesRequests(const json::value& node);
-std::vector<std::string> HttpAddresses(const json::value& nodes);
+// Whether a node takes requests, and the HTTP addresses of those that do.
+bool ServesRequests(const admin::Node& node);
+std::vector<std::string> HttpAddresses(const admin::Nodes& listed);
 
 void SleepSeconds(double seconds);
 

@@ -6,6 +6,7 @@
 #include "bench/cluster/rebalance/paired_options.h"
 #include "bench/cluster/rebalance/run.h"
 #include "bench/cluster/results/bench_save.h"
+#include "bench/cluster/results/bench_targets.h"
 #include "bench/cluster/results/tables.h"
 #include "client/cli/interrupt.h"
 
@@ -27,9 +28,12 @@ int RunAndReport(Context& context, const Args& args) try {
   if (Interrupted()) return kExitInterrupted;
   PrintReport(context, report);
   OrThrow(SaveReport(report, args.json, args.html));
-  const auto missed = [](const json::value& target) { return At(target, "met") == false; };
-  if (args.judge && std::ranges::any_of(List(report, "targets"), missed))
-    problems.push_back("a target was missed");
+  for (const json::value& target : List(report, "targets")) {
+    if (!args.judge || At(target, "met") == true || At(target, "met_text") == kFixedRate) continue;
+    problems.push_back(At(target, "met") == false ? "a target was missed"
+                                                  : "a target could not be judged");
+    break;
+  }
   for (const std::string& problem : problems) context.err << "PROBLEM: " << problem << '\n';
   return problems.empty() ? kExitOk : kExitError;
 } catch (const BenchFailure& failure) {

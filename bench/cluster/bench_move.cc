@@ -42,22 +42,22 @@ bool SyncToDisk(const fs::path& path) {
 }
 
 // Seconds from the intent of a move to each later stage, from the placement log.
-json::object StageTimes(BenchCluster& cluster, const json::value& move) {
-  const std::string id = Field(move, "id");
-  if (Field(move, "stage") != "done") {
+json::object StageTimes(BenchCluster& cluster, const admin::Move& move) {
+  const std::string id = CellText(move.id);
+  if (!move.done()) {
     throw BenchFailure({Errc::kConflict, "move " + id + " was rolled back: " +
-                                             DisplayField(move, "error", Format::kTable)});
+                                             WordedCell(move.error, move.error_text)});
   }
-  const json::value decrees = cluster.Get("decrees?from=" + id);
+  const auto log = cluster.Call<admin::Decrees>("GET", "decrees?from=" + id);
   const auto at = [&](const std::string& kind) {
-    for (const json::value& decree : List(decrees, "decrees")) {
-      const bool ours = Field(decree, "move") == id && Field(decree, "outcome") == "ok";
-      if (ours && Field(decree, "kind") == kind) return Number(decree, "time") / 1000;
+    for (const admin::Decree& decree : log.decrees) {
+      const bool ours = decree.move == move.id && decree.outcome == "ok";
+      if (ours && decree.kind == kind) return static_cast<double>(decree.time) / 1000;
     }
     throw BenchFailure({Errc::kIo, "no " + kind + " decree in the placement log for move " + id});
   };
-  json::object times{{"bytes", At(move, "bytes_total")},
-                     {"switch_pause_ms", At(move, "switch_pause_ms")}};
+  json::object times{{"bytes", move.bytes_total},
+                     {"switch_pause_ms", ToJson(move.switch_pause_ms)}};
   for (const std::string stage : {"catch_up", "verify", "seal", "done"})
     times[stage + "_s"] = at("move_" + stage) - at("move_intent");
   return times;
@@ -118,10 +118,10 @@ BenchResult RunBench(Context& context, const MoveBenchArgs& args) {
   for (std::uint32_t i = 0; i < args.moves; ++i) {
     const DemoNode& from = cluster.local()->nodes()[i % 2];
     const DemoNode& to = cluster.local()->nodes()[1 - i % 2];
-    const json::value move = cluster.Move({{"shard", 0}, {"from", from.id}, {"to", to.id}});
+    const admin::Move move = cluster.Move({ShardId{0}, from.id, to.id});
     json::value& times = moves.emplace_back(StageTimes(cluster, move));
     OrThrow(CopyFiles(to.data, times.as_object()));
-    cluster.Say("move " + Field(move, "id") + ": " + FormatBytes(Number(times, "bytes")) + " in " +
+    cluster.Say("move " + CellText(move.id) + ": " + FormatBytes(Number(times, "bytes")) + " in " +
                 FormatSeconds(Number(times, "done_s")) + ", cp and sync " +
                 FormatSeconds(Number(times, "copy_s")));
   }

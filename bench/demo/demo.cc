@@ -141,7 +141,7 @@ Status Demo::Serve() {
 Status Demo::AddNodeAndWait() {
   Title("adding a fourth node and rebalancing under load");
   MoveBoard board(context_.out, context_.out_is_terminal);
-  const auto before = GetJson(*db_, "/v1/admin/moves");
+  const auto before = bulk::CallAdmin<admin::Moves>(*db_, "GET", "moves");
   if (!before) return before.error();
   board.Ignore(*before);
   const auto began = Clock::now();
@@ -160,9 +160,9 @@ Status Demo::AddNodeAndWait() {
     }
     std::this_thread::sleep_for(std::chrono::milliseconds(250));
     board.Interject(stalls.Observe(static_cast<double>(board.done())));
-    const auto nodes = GetJson(*db_, "/v1/admin/nodes");
-    const auto moves = GetJson(*db_, "/v1/admin/moves");
-    const auto cluster = GetJson(*db_, "/v1/admin/cluster");
+    const auto nodes = bulk::CallAdmin<admin::Nodes>(*db_, "GET", "nodes");
+    const auto moves = bulk::CallAdmin<admin::Moves>(*db_, "GET", "moves");
+    const auto cluster = bulk::CallAdmin<admin::Cluster>(*db_, "GET", "cluster");
     if (!nodes || !moves || !cluster) continue;
     spread = SpreadOf(*nodes);
     board.Update(*moves, [&] {

@@ -11,6 +11,13 @@
 namespace decree::cli {
 namespace {
 
+struct PortsFile {
+  std::uint32_t node = 0;
+  std::uint16_t rpc = 0;
+  std::uint16_t http = 0;
+};
+BOOST_DESCRIBE_STRUCT(PortsFile, (), (node, rpc, http))
+
 constexpr std::chrono::seconds kStartPatience{60};
 constexpr std::chrono::seconds kStopPatience{15};
 constexpr std::chrono::milliseconds kPoll{25};
@@ -90,12 +97,11 @@ Status DemoCluster::Await(DemoNode& node) const {
   const auto deadline = std::chrono::steady_clock::now() + kStartPatience;
   while (std::chrono::steady_clock::now() < deadline) {
     if (Interrupted()) return GivenUp();
-    boost::system::error_code bad;
-    const json::value ports = json::parse(ReadEnd(PortsPath(node)), bad);
-    if (!bad && Number(ports, "rpc") > 0) {
-      node.id = static_cast<std::uint32_t>(Number(ports, "node"));
-      node.rpc = static_cast<std::uint16_t>(Number(ports, "rpc"));
-      node.http = static_cast<std::uint16_t>(Number(ports, "http"));
+    if (const auto ports = ParseJson<PortsFile>(ReadEnd(PortsPath(node)));
+        ports && ports->rpc > 0) {
+      node.id = ports->node;
+      node.rpc = ports->rpc;
+      node.http = ports->http;
       return {};
     }
     if (!node.process.Running()) {
@@ -130,19 +136,9 @@ bool DemoCluster::Stop() {
   return good;
 }
 
-bool Healthy(const json::value& cluster, std::size_t nodes) {
-  return Number(cluster, "nodes_up") >= static_cast<double>(nodes) &&
-         Number(cluster, "shards_under_replicated") == 0 &&
-         Number(cluster, "shards_leaderless") == 0 && Number(cluster, "moves_active") == 0;
-}
-
-Result<json::value> GetJson(Client& db, const std::string& target) {
-  const auto reply = db.Admin("GET", target);
-  if (!reply) return reply.error();
-  boost::system::error_code bad;
-  json::value answer = json::parse(reply->body, bad);
-  if (bad || reply->status >= 400) return Error(Errc::kIo, target + ": " + reply->body);
-  return answer;
+bool Healthy(const admin::Cluster& cluster, std::size_t nodes) {
+  return cluster.nodes_up >= nodes && cluster.shards_under_replicated == 0 &&
+         cluster.shards_leaderless == 0 && cluster.moves_active == 0;
 }
 
 Status AwaitHealthy(Client& db, std::size_t nodes, const std::string& what,
@@ -152,10 +148,10 @@ Status AwaitHealthy(Client& db, std::size_t nodes, const std::string& what,
   std::string last = "no response";
   while (std::chrono::steady_clock::now() < deadline) {
     if (Interrupted()) return GivenUp();
-    const Result<json::value> cluster = GetJson(db, "/v1/admin/cluster");
+    const auto cluster = bulk::CallAdmin<admin::Cluster>(db, "GET", "cluster");
     if (cluster && Healthy(*cluster, nodes)) return {};
-    last = cluster ? json::serialize(*cluster) : cluster.error().detail();
-    out << stalls.Observe(cluster ? Number(*cluster, "shards_healthy") : 0) << std::flush;
+    last = cluster ? json::serialize(cluster->json) : cluster.error().detail();
+    out << stalls.Observe(cluster ? cluster->shards_healthy : 0) << std::flush;
     std::this_thread::sleep_for(std::chrono::milliseconds(100));
   }
   return Error(Errc::kUnavailable, "timed out waiting for " + what + "; last response: " + last);

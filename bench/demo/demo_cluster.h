@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "client/bulk/admin_call.h"
 #include "client/cli/child_process.h"
 #include "client/cli/output.h"
 #include "client/cli/temp_dir.h"
@@ -58,8 +59,7 @@ class DemoCluster {
 };
 
 // So many nodes are up, every shard has its voters and a leader, and nothing moves.
-bool Healthy(const json::value& cluster, std::size_t nodes);
-Result<json::value> GetJson(Client& db, const std::string& target);
+bool Healthy(const admin::Cluster& cluster, std::size_t nodes);
 // Waits until the cluster is Healthy, and tells `out` about stalls. An error names `what`.
 Status AwaitHealthy(Client& db, std::size_t nodes, const std::string& what,
                     std::chrono::seconds timeout, std::ostream& out);

@@ -12,24 +12,20 @@ namespace {
 constexpr auto kHeadEvery = std::chrono::seconds(3);
 constexpr std::size_t kMostLines = 8;
 
-std::uint64_t IdOf(const json::value& move) {
-  return static_cast<std::uint64_t>(Number(move, "id"));
-}
-
 }  // namespace
 
-void MoveBoard::Ignore(const json::value& moves) {
-  for (const json::value& move : List(moves, "moves")) {
-    if (MoveEnded(move)) ended_.insert(IdOf(move));
+void MoveBoard::Ignore(const admin::Moves& listed) {
+  for (const admin::Move& move : listed.moves) {
+    if (move.ended()) ended_.insert(move.id);
   }
 }
 
-void MoveBoard::End(const json::value& move) {
-  ended_.insert(IdOf(move));
-  const bool done = Field(move, "stage") == "done";
+void MoveBoard::End(const admin::Move& move) {
+  ended_.insert(move.id);
+  const bool done = move.done();
   ++(done ? done_ : rolled_back_);
-  if (done) bytes_ += Number(move, "bytes_total");
-  longest_pause_ms_ = std::max(longest_pause_ms_, Number(move, "switch_pause_ms"));
+  if (done) bytes_ += static_cast<double>(move.bytes_total);
+  longest_pause_ms_ = std::max(longest_pause_ms_, move.switch_pause_ms.value_or(0));
   out_ << "  " << MoveLine(move) << '\n';
 }
 
@@ -42,12 +38,12 @@ void MoveBoard::Interject(const std::string& lines) {
   out_ << lines << std::flush;
 }
 
-void MoveBoard::Update(const json::value& moves, const std::function<std::string()>& head) {
+void MoveBoard::Update(const admin::Moves& listed, const std::function<std::string()>& head) {
   Erase();
   std::vector<std::string> active;
-  for (const json::value& move : List(moves, "moves")) {
-    if (ended_.contains(IdOf(move))) continue;
-    if (MoveEnded(move)) {
+  for (const admin::Move& move : listed.moves) {
+    if (ended_.contains(move.id)) continue;
+    if (move.ended()) {
       End(move);
     } else {
       active.push_back("  " + MoveLineWithBar(move));
@@ -64,14 +60,13 @@ void MoveBoard::Update(const json::value& moves, const std::function<std::string
   out_ << std::flush;
 }
 
-Spread SpreadOf(const json::value& nodes) {
+Spread SpreadOf(const admin::Nodes& listed) {
   Spread spread;
   double sum = 0;
-  for (const json::value& node : List(nodes, "nodes")) {
-    if (Field(node, "state") == "removed") continue;
-    const double replicas = Number(node, "replicas");
-    spread.replicas.emplace_back(static_cast<std::uint32_t>(Number(node, "id")),
-                                 static_cast<std::uint32_t>(replicas));
+  for (const admin::Node& node : listed.nodes) {
+    if (node.removed()) continue;
+    const auto replicas = static_cast<double>(node.replicas);
+    spread.replicas.emplace_back(node.id, static_cast<std::uint32_t>(replicas));
     sum += replicas;
   }
   spread.mean = sum / std::max(1.0, static_cast<double>(spread.replicas.size()));

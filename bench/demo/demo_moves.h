@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "client/cli/output.h"
+#include "kv/json/admin_moves.h"
 
 namespace decree::cli {
 
@@ -20,10 +21,10 @@ class MoveBoard {
   ~MoveBoard() { Erase(); }
 
   // Moves that have ended before are not of interest.
-  void Ignore(const json::value& moves);
+  void Ignore(const admin::Moves& listed);
   // `head`: a line about the whole, made once they are counted. Draws on a terminal; elsewhere
   // prints moves as they end, and the head every few seconds.
-  void Update(const json::value& moves, const std::function<std::string()>& head);
+  void Update(const admin::Moves& listed, const std::function<std::string()>& head);
   void Interject(const std::string& lines);  // they stay above what is redrawn
 
   std::uint64_t done() const { return done_; }
@@ -34,7 +35,7 @@ class MoveBoard {
  private:
   using Clock = std::chrono::steady_clock;
 
-  void End(const json::value& move);
+  void End(const admin::Move& move);
   void Erase();
 
   std::ostream& out_;
@@ -57,6 +58,6 @@ struct Spread {
   double furthest = 0;           // from it, of any node
   std::string ToString() const;  // "48 48 48 48"
 };
-Spread SpreadOf(const json::value& nodes);
+Spread SpreadOf(const admin::Nodes& listed);
 
 }  // namespace decree::cli

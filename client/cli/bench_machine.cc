@@ -26,14 +26,14 @@ std::string ProcessorName() {
 
 }  // namespace
 
-json::object MachineJson(double sync_us) {
+json::object MachineJson(std::optional<double> sync_us) {
   utsname name{};
   uname(&name);
   return {{"cpus", std::thread::hardware_concurrency()},
           {"processor", ProcessorName()},
           {"kernel", name.release},
           {"rocksdb", DECREE_ROCKSDB_BUILD},
-          {"fdatasync_4k_median_us", sync_us}};
+          {"fdatasync_4k_median_us", ToJson(sync_us)}};
 }
 
 double MeasureSync(const std::string& directory) {

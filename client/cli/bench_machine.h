@@ -8,7 +8,7 @@
 
 namespace decree::cli {
 
-json::object MachineJson(double sync_us);
+json::object MachineJson(std::optional<double> sync_us);
 // Median fdatasync of 4 KiB into a new file in this directory, in microseconds; 0: not possible.
 double MeasureSync(const std::string& directory);
 // What decides how a node of this command behaves beside the cluster's settings: leases, times and

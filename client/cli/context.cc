@@ -146,49 +146,28 @@ int Context::Fail(const Error& error) {
   return FailWith(ExitOf(error.code()), what, NextStep(error, has_credentials));
 }
 
-std::optional<json::value> Context::Admin(const char* method, const std::string& target,
-                                          const json::value& body, int* exit) {
-  const std::string text = body.is_null() ? std::string() : json::serialize(body);
-  return AdminAnswer(db().Admin(method, target, text, timeout_), exit);
-}
-
-std::optional<json::value> Context::AdminAnswer(const Result<AdminReply>& reply, int* exit) {
-  if (!reply) {
-    *exit = Fail(reply.error());
-    return std::nullopt;
-  }
-  boost::system::error_code bad;
-  json::value answer = reply->body.empty() ? json::value() : json::parse(reply->body, bad);
-  if (reply->status >= 400) {
-    const std::string detail =
-        At(answer, "detail").is_null() ? reply->body : Field(answer, "detail");
-    *exit = FailWith(ExitOfStatus(reply->status), Field(answer, "code") + ": " + detail);
-    return std::nullopt;
-  }
-  if (bad) {
-    *exit = FailWith(kExitError, "the response is not valid JSON: " + Excerpt(reply->body));
-    return std::nullopt;
-  }
-  return answer;
+int Context::FailWith(const AdminReply& refusal) {
+  const admin::Problem problem = bulk::ProblemOf(refusal);
+  return FailWith(ExitOfStatus(refusal.status), CellText(problem.code) + ": " + problem.detail);
 }
 
 int Context::AdminDo(const char* method, const std::string& target, const json::value& body,
                      const std::string& done) {
   int exit = kExitOk;
   const auto answer = Admin(method, target, body, &exit);
-  return answer ? ShowDone(*answer, done) : exit;
+  if (!answer) return exit;
+  return ShowDone(answer->json, done, *answer);
 }
 
-int Context::ShowDone(const json::value& answer, const std::string& done) {
+int Context::ShowDone(const json::value& answer, const std::string& done,
+                      const admin::Accepted& remarks) {
   if (json_wanted()) {
-    out << JsonText(answer.is_null() ? json::value(json::object()) : answer) << '\n';
+    out << JsonText(answer) << '\n';
   } else {
     out << Printable(done) << '\n';
-    if (At(answer, "note").is_string()) out << Printable(Field(answer, "note")) << '\n';
+    if (remarks.note) out << Printable(*remarks.note) << '\n';
   }
-  if (At(answer, "warning").is_string()) {
-    err << "warning: " << Printable(Field(answer, "warning")) << '\n';
-  }
+  if (remarks.warning) err << "warning: " << Printable(*remarks.warning) << '\n';
   return kExitOk;
 }
 
@@ -268,9 +247,10 @@ void DefineCli(CLI::App& app, Context& context) {
   AddCommandGroup(app, context, "Import, export and backup",
                   {AddImportCommand, AddExportCommand, AddBackupCommand, AddLocationCommands,
                    AddRestoreCommand});
-  AddCommandGroup(app, context, "Cluster",
-                  {AddClusterCommands, AddDiskCommands, AddShardCommands, AddCheckCommand,
-                   AddCompactCommand, AddSnapshotCommands, AddTokenCommand, AddUpgradeCommand});
+  AddCommandGroup(
+      app, context, "Cluster",
+      {AddStatusCommand, AddClusterCommands, AddDiskCommands, AddShardCommands, AddCheckCommand,
+       AddCompactCommand, AddSnapshotCommands, AddTokenCommand, AddUpgradeCommand});
   AddCommandGroup(app, context, "Rebalancing", {AddMoveCommands, AddPlanCommands, AddLogCommand});
   AddCommandGroup(app, context, "Tools",
                   {AddDevCommand, AddDemoCommand, AddBenchCommand, AddDebugCommand,

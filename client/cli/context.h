@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 
+#include "client/bulk/admin_call.h"
 #include "client/cli/exit_code.h"
 #include "client/cli/output.h"
 #include "decree/client.h"
@@ -64,6 +65,7 @@ class Context {
   // exit status.
   int Fail(const Error& error);
   int FailWith(int exit, const std::string& what, const std::string& next_step = {});
+  int FailWith(const AdminReply& refusal);
 
   // Adds a remark to the output of a command. It goes to `err`, and only where a person reads it.
   void Note(const std::string& text);
@@ -72,17 +74,30 @@ class Context {
   }
 
   // One administrative call. Without a value: it failed, was reported, and `*exit` is set.
-  std::optional<json::value> Admin(const char* method, const std::string& target,
-                                   const json::value& body, int* exit);
+  template <class Resource = admin::Accepted>
+  std::optional<Parsed<Resource>> Admin(const char* method, const std::string& target,
+                                        const json::value& body, int* exit) {
+    const std::string text = body.is_null() ? std::string() : json::serialize(body);
+    return AdminAnswer<Resource>(db().Admin(method, target, text, timeout_), exit);
+  }
   // The same for a call that has been made.
-  std::optional<json::value> AdminAnswer(const Result<AdminReply>& reply, int* exit);
-  std::optional<json::value> AdminGet(const std::string& target, int* exit) {
-    return Admin("GET", target, json::value(), exit);
+  template <class Resource = admin::Accepted>
+  std::optional<Parsed<Resource>> AdminAnswer(const Result<AdminReply>& reply, int* exit) {
+    auto answer = bulk::ParseAnswer<Resource>(reply);
+    if (answer) return *std::move(answer);
+    *exit = reply && reply->status >= 400 ? FailWith(*reply) : Fail(answer.error());
+    return std::nullopt;
+  }
+  template <class Resource>
+  std::optional<Parsed<Resource>> AdminGet(const std::string& target, int* exit) {
+    return Admin<Resource>("GET", target, json::value(), exit);
   }
   // For calls whose answer is of no interest: says `done` unless JSON was asked for.
   int AdminDo(const char* method, const std::string& target, const json::value& body,
               const std::string& done);
-  int ShowDone(const json::value& answer, const std::string& done);  // after such a call
+  // After such a call. It adds the `remarks` of the answer.
+  int ShowDone(const json::value& answer, const std::string& done,
+               const admin::Accepted& remarks = {});
   // JSON if asked for (the answer as it came), else the table.
   int Show(const json::value& answer, const Table& table);
 
@@ -136,7 +151,8 @@ void AddExportCommand(CLI::App& app, Context& context);
 void AddBackupCommand(CLI::App& app, Context& context);  // backup, backup verify
 void AddLocationCommands(CLI::App& app, Context& context);  // backups
 void AddRestoreCommand(CLI::App& app, Context& context);
-void AddClusterCommands(CLI::App& app, Context& context);  // status, node
+void AddStatusCommand(CLI::App& app, Context& context);
+void AddClusterCommands(CLI::App& app, Context& context);  // node
 void AddDiskCommands(CLI::App& app, Context& context);
 void AddShardCommands(CLI::App& app, Context& context);
 void AddMoveCommands(CLI::App& app, Context& context);

@@ -129,24 +129,19 @@ bool FitTable(Table& table, std::size_t columns, const std::vector<std::string>&
   return left_out;
 }
 
-const json::value& At(const json::value& object, std::string_view name) {
-  static const json::value none;
-  const json::object* fields = object.if_object();
-  const json::value* field = fields ? fields->if_contains(name) : nullptr;
-  return field ? *field : none;
+std::string CellText(const std::string& text) { return text.empty() ? "-" : text; }
+
+std::string CellText(double number) {
+  return Formatted(number == std::floor(number) ? "%.0f%s" : "%.1f%s", number, "");
 }
 
-std::string Field(const json::value& object, std::string_view name) {
-  const json::value& field = At(object, name);
-  if (field.is_null()) return "-";
-  if (const json::string* text = field.if_string()) return text->empty() ? "-" : std::string(*text);
-  if (field.is_double()) return Formatted("%.1f%s", field.get_double(), "");
-  return json::serialize(field);
+std::string CellText(ShardId shard) {
+  return shard == kPlacementShard ? "placement" : ToString(shard);
 }
 
-std::string DisplayField(const json::value& object, std::string_view name, Format format) {
-  const std::string text = Field(object, std::string(name) + "_text");
-  return format == Format::kTable && text != "-" ? text : Field(object, name);
+std::string WordedCell(const std::optional<std::string>& stored,
+                       const std::optional<std::string>& worded, Format format) {
+  return CellText(format == Format::kTable && worded && !worded->empty() ? worded : stored);
 }
 
 std::string Excerpt(std::string_view bytes) {
@@ -158,31 +153,20 @@ std::string Excerpt(std::string_view bytes) {
   return Printable(bytes.substr(0, cut)) + "...";
 }
 
-double Number(const json::value& object, std::string_view name) {
-  const json::value& field = At(object, name);
-  boost::system::error_code ignored;
-  return field.is_number() ? field.to_number<double>(ignored) : 0;
-}
-
 bool IsShardName(std::string_view text) {
   const bool digits =
       std::all_of(text.begin(), text.end(), [](char c) { return c >= '0' && c <= '9'; });
   return text == "placement" || (digits && !text.empty() && text.size() <= 4);
 }
 
-json::value ShardValue(const std::string& name) {
-  if (name == "placement") return json::value(name);
-  return json::value(std::stoul(name));
+ShardId ShardNamed(const std::string& name) {
+  DECREE_CHECK(IsShardName(name));
+  if (name == "placement") return kPlacementShard;
+  return {static_cast<std::uint32_t>(std::stoul(name))};
 }
 
 void AddExpiry(json::object& object, std::optional<std::chrono::system_clock::time_point> expiry) {
   if (expiry) object["expires_at"] = expiry->time_since_epoch() / std::chrono::milliseconds(1);
-}
-
-const json::array& List(const json::value& object, std::string_view name) {
-  static const json::array none;
-  const json::array* list = At(object, name).if_array();
-  return list ? *list : none;
 }
 
 std::string FormatBytes(double bytes) {
@@ -238,12 +222,9 @@ std::string FormatSeconds(double seconds) {
   return text.data();
 }
 
-std::string FormatMoment(const json::value& moment) {
-  if (const json::string* text = moment.if_string()) return text->empty() ? "-" : text->c_str();
-  boost::system::error_code ignored;
-  const double ms = moment.is_number() ? moment.to_number<double>(ignored) : 0;
-  if (ms <= 0) return "-";
-  const auto seconds = static_cast<time_t>(ms / 1000);
+std::string FormatMoment(std::optional<std::uint64_t> unix_ms) {
+  if (unix_ms.value_or(0) == 0) return "-";
+  const auto seconds = static_cast<time_t>(*unix_ms / 1000);
   tm local{};
   localtime_r(&seconds, &local);
   std::array<char, 32> text{};

@@ -4,6 +4,8 @@
 
 #include <boost/json.hpp>
 #include <chrono>
+#include <concepts>
+#include <cstdint>
 #include <iosfwd>
 #include <optional>
 #include <string>
@@ -11,6 +13,7 @@
 #include <vector>
 
 #include "kv/base/hex.h"
+#include "kv/json/described.h"
 
 namespace decree::cli {
 
@@ -32,24 +35,27 @@ void PrintTable(std::ostream& out, Format format, const Table& table);
 // order while the last column has little room, then shortens that one. True: something is left out.
 bool FitTable(Table& table, std::size_t columns, const std::vector<std::string>& optional);
 
-// A field as people read it: "-" for null or absent, numbers and strings bare, the rest as JSON.
-std::string Field(const json::value& object, std::string_view name);
-// A stored reason, outcome or error. Tables prefer the server's wording in `NAME_text`, which older
-// nodes do not send; plain output keeps the stored text, which scripts may match.
-std::string DisplayField(const json::value& object, std::string_view name, Format format);
+// A field as people read it, and "-" if it is null or empty.
+std::string CellText(const std::string& text);
+std::string CellText(double number);  // with at most one decimal
+std::string CellText(ShardId shard);
+inline std::string CellText(OnOff value) { return value.on ? "on" : "off"; }
+std::string CellText(std::integral auto number) { return std::to_string(number); }
+template <class T>
+std::string CellText(const std::optional<T>& value) {
+  return value ? CellText(*value) : "-";
+}
+// A reason, outcome or error. Tables prefer the server's wording. Plain output keeps the stored
+// text, which scripts may match.
+std::string WordedCell(const std::optional<std::string>& stored,
+                       const std::optional<std::string>& worded, Format format = Format::kTable);
 // For error messages: a printable form of the input, shortened if it is long.
 std::string Excerpt(std::string_view bytes);
-// The value of a field, null if there is none.
-const json::value& At(const json::value& object, std::string_view name);
-// A number, or 0.
-double Number(const json::value& object, std::string_view name);
 // A shard as the command line and the interface name it: a number, or "placement".
 bool IsShardName(std::string_view text);
-json::value ShardValue(const std::string& name);
+ShardId ShardNamed(const std::string& name);  // for which IsShardName holds
 // Sets "expires_at" in Unix milliseconds, if there is an expiry.
 void AddExpiry(json::object& object, std::optional<std::chrono::system_clock::time_point> expiry);
-// The elements of a field that is an array; none otherwise.
-const json::array& List(const json::value& object, std::string_view name);
 
 std::string FormatBytes(double bytes);      // "1.2 MiB"
 std::string FormatCount(double count);      // "61,234"
@@ -61,8 +67,8 @@ std::string JsonText(const json::value& value);
 std::string Printable(std::string_view bytes);
 // The same, but keeps line ends and tabs.
 std::string PrintableLines(std::string_view bytes);
-// A moment as the API gives it (milliseconds since 1970, or text) in local time; "-" for 0.
-std::string FormatMoment(const json::value& moment);
+// Milliseconds since 1970 in local time; "-" for none or 0.
+std::string FormatMoment(std::optional<std::uint64_t> unix_ms);
 
 bool IsTerminal(int descriptor);
 // 0 if it is no terminal, and 80 for a terminal that does not tell its width.

@@ -377,6 +377,8 @@
       "a transaction locks a key that a client still serves (C8)")                                \
   BUG(SECOND_MOVE_TAKEN, "placement", "rebalance/placement/placement_moves.cc",                   \
       "a second move of a shard is taken beside the one that runs")                               \
+  BUG(MOVE_STARTS_WHILE_PAUSED, "placement", "rebalance/placement/placement_moves.cc",            \
+      "a move starts while all moves are paused")                                                 \
   BUG(MOVE_ID_REUSED, "placement", "rebalance/placement/placement_moves.cc",                      \
       "a new move gets the id of the last one")                                                   \
   BUG(REPLICA_ID_REUSED, "placement", "rebalance/placement/placement_moves.cc",                   \

@@ -124,4 +124,11 @@ std::string NameGroups(std::vector<ShardId> groups) {
   return text + " and " + std::to_string(groups.size() - kMaxNamed) + " more";
 }
 
+std::string NameNodes(const std::set<NodeId>& nodes) {
+  DECREE_CHECK(!nodes.empty());
+  std::string text = nodes.size() == 1 ? "node " : "nodes ";
+  for (const NodeId node : nodes) text += (node == *nodes.begin() ? "" : ", ") + ToString(node);
+  return text;
+}
+
 }  // namespace decree::rebalance

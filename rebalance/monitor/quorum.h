@@ -39,5 +39,7 @@ std::vector<ShardId> AvoidableAllShardsMajorities(const ClusterView& view);
 
 // "the placement group and shards 1, 4 and 12 more".
 std::string NameGroups(std::vector<ShardId> groups);
+// "node 2" or "nodes 2, 3".
+std::string NameNodes(const std::set<NodeId>& nodes);
 
 }  // namespace decree::rebalance

@@ -15,16 +15,21 @@ bool TakesReplicas(const NodeRecord& node) {
 
 struct LostReplicas {
   std::size_t count = 0;
+  std::size_t without_quorum = 0;  // of those
   bool replaceable = false;  // for at least one, some node is left that could take it
 };
 
-LostReplicas FindLost(const PlacementState& state,
+LostReplicas FindLost(const PlacementState& state, const std::set<ShardId>& unavailable,
                       const std::function<bool(const ReplicaPlace&)>& is_lost) {
   LostReplicas lost;
   const auto examine = [&](const ShardRecord& shard) {
     const std::vector<ReplicaPlace>& places = shard.entry.replicas;
     if (std::ranges::none_of(places, is_lost)) return;
     ++lost.count;
+    if (unavailable.contains(shard.id)) {
+      ++lost.without_quorum;
+      return;
+    }
     lost.replaceable =
         lost.replaceable || std::ranges::any_of(state.nodes(), [&](const auto& node) {
           const auto held = std::ranges::find(places, node.first, &ReplicaPlace::node);
@@ -37,11 +42,19 @@ LostReplicas FindLost(const PlacementState& state,
 }
 
 // Completes a repair whose `reason` says what was lost.
-PendingRepair Schedule(PendingRepair repair, const PlacementState& state, bool replaceable,
+PendingRepair Schedule(PendingRepair repair, const PlacementState& state, const LostReplicas& lost,
                        WallMs due, WallMs now) {
+  if (lost.without_quorum > 0) {
+    repair.reason += "; " + std::to_string(lost.without_quorum) + " of its " +
+                     std::to_string(lost.count) +
+                     " replicas cannot be repaired until their shards have a quorum again";
+    if (lost.without_quorum == lost.count) return repair;
+  }
   if (!state.settings().repair) {
     repair.reason += "; repair is switched off";
-  } else if (!replaceable) {
+  } else if (state.moves_paused()) {
+    repair.reason += "; repair waits because all moves are paused";
+  } else if (!lost.replaceable) {
     const bool is_gone = !repair.disk && state.Node(repair.node)->ephemeral;
     repair.reason += "; no other node can take its replicas, so ";
     repair.reason += is_gone ? "add a node" : "bring it back or add a node";
@@ -68,13 +81,14 @@ bool CannotReturn(const PlacementState& state, const NodeRecord& node) {
                                            });
 }
 
-std::vector<PendingRepair> FindPendingRepairs(const PlacementState& state, WallMs now) {
+std::vector<PendingRepair> FindPendingRepairs(const PlacementState& state, WallMs now,
+                                              const std::set<ShardId>& unavailable) {
   std::vector<PendingRepair> repairs;
   const WallMs delay_ms = state.settings().dead_node_delay_s * 1000;
   const auto add = [&](PendingRepair repair, WallMs due, const auto& is_lost) {
-    const LostReplicas lost = FindLost(state, is_lost);
+    const LostReplicas lost = FindLost(state, unavailable, is_lost);
     if (lost.count == 0) return;
-    repairs.push_back(Schedule(std::move(repair), state, lost.replaceable, due, now));
+    repairs.push_back(Schedule(std::move(repair), state, lost, due, now));
   };
   for (const auto& item : state.nodes()) {
     const NodeRecord& node = item.second;

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -17,8 +18,9 @@ struct PendingRepair {
   std::string reason;
 };
 
-// `now` is replicated time.
-std::vector<PendingRepair> FindPendingRepairs(const PlacementState& state, WallMs now);
+// `now` is replicated time. A repair needs a quorum, so none is promised for the `unavailable`.
+std::vector<PendingRepair> FindPendingRepairs(const PlacementState& state, WallMs now,
+                                              const std::set<ShardId>& unavailable = {});
 
 // Whether it is ephemeral, or a later node has its name and address, as a container has after
 // losing its volume. If such a node is silent, there is no reason to wait for its return.

@@ -194,6 +194,10 @@ void Describe(const DropToken& change, DecreeRecord& record) {
   record.kind = "token_drop";
   record.reason = change.name;
 }
+void Describe(const PauseAllMoves& change, DecreeRecord& record) {
+  record.kind = change.paused ? "moves_pause" : "moves_resume";
+  record.reason = "asked for by an operator";
+}
 void Describe(const PauseMove& change, DecreeRecord& record) {
   record.kind = change.paused ? "move_pause" : "move_resume";
   record.move = change.move;

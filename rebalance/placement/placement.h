@@ -43,6 +43,7 @@ inline constexpr std::size_t kKeptDecrees = 100'000;
 inline constexpr std::size_t kMostApproved = 10'000;
 inline constexpr std::uint32_t kPlacementCopies = 3;  // at least
 inline constexpr std::uint32_t kMinDiskHighPercent = 10;
+inline constexpr char kMovesArePaused[] = "all moves are paused; run `decree move resume --all`";
 
 // What a move that has ended came to: "12.3 MiB in 4.1 s, writes waited 3 ms".
 std::string Account(const MoveRecord& move);
@@ -82,6 +83,7 @@ class PlacementState {
   const ShardRecord* Shard(ShardId id) const;  // placement too
   const std::map<MoveId, MoveRecord>& moves() const { return moves_; }
   std::vector<const MoveRecord*> ActiveMoves() const;
+  bool moves_paused() const { return moves_paused_; }  // see PauseAllMoves
   bool Moving() const;  // some move is active and not paused
   // No move, drain, maintenance, dead node or failed disk: nothing that time alone could change.
   bool Steady() const;
@@ -138,6 +140,7 @@ class PlacementState {
   CommandResult On(const CancelMove& change, const Moment& now);
   CommandResult On(const ChangeSettings& change, const Moment& now);
   CommandResult On(const PauseMove& change, const Moment& now);
+  CommandResult On(const PauseAllMoves& change, const Moment& now);
   CommandResult On(const Maintain& change, const Moment& now);
   CommandResult On(const ApprovePlan& change, const Moment& now);
   CommandResult On(const NoteTransfer& change, const Moment& now);
@@ -205,6 +208,7 @@ class PlacementState {
   void SetFollowerReads(bool on);
   void TouchEphemeral(NodeId node);
   void TouchDiskUse(NodeId node, std::uint32_t disk);
+  void TouchMovesPaused();
   void TouchRoots();
   void TouchSplitWaits();
   void TouchMonitorHistory();
@@ -237,6 +241,7 @@ class PlacementState {
   ShardRecord placement_;
   std::map<MoveId, MoveRecord> moves_;
   MoveId last_move_;
+  bool moves_paused_ = false;
   std::map<std::uint64_t, StartMove> approved_;
   std::map<DecreeKey, DecreeRecord> decrees_;
   std::map<std::string, RememberAnswer> answers_;

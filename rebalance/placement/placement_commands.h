@@ -242,13 +242,19 @@ struct SetEphemeral {
   bool ephemeral = true;
   DECREE_FIELDS(node, ephemeral)
 };
+// Level 8: pauses every move that can be paused, and refuses new moves and splits. Resuming also
+// resumes the moves that were paused one by one.
+struct PauseAllMoves {
+  bool paused = true;
+  DECREE_FIELDS(paused)
+};
 using PlacementChange =
     std::variant<Bootstrap, RegisterNode, SetNodeState, StartMove, AdvanceMove, CancelMove,
                  ChangeSettings, PauseMove, Maintain, ApprovePlan, NoteTransfer, RememberAnswer,
                  FollowLog, SetToken, DropToken, BootstrapAtLevel, JoinAtLevel, RaiseFormatLevel,
                  NoteComparison, ChangeLevel3Settings, StartSplit, SetSplitWaits, Founding,
                  ChangeLevel5Settings, SetDiskUse, MonitorHistory, BootstrapToRestore, BeginRestore,
-                 EndRestore, SetBackupSchedule, SetShutdown, SetEphemeral>;
+                 EndRestore, SetBackupSchedule, SetShutdown, SetEphemeral, PauseAllMoves>;
 struct PlacementCommand {
   NodeId proposer;
   PlacementChange change;

@@ -204,6 +204,9 @@ CommandResult PlacementState::On(const StartMove& change, const Moment& now) {
     return Refuse(Errc::kConflict, "move " + ToString(shard->active_move) + " of " +
                                        ShardName(change.shard) + " is running");
   }
+  if (moves_paused_ && !DECREE_BUG(MOVE_STARTS_WHILE_PAUSED)) {
+    return Refuse(Errc::kConflict, kMovesArePaused);
+  }
   const bool approved = ForgetApproved(change);  // started or refused: its turn is over
   if (shard->entry.epoch != change.epoch) {
     SOMETIMES(placement_move_for_an_old_epoch_refused);
@@ -445,6 +448,14 @@ CommandResult PlacementState::On(const PauseMove& change, const Moment&) {
   move.paused = change.paused;
   TouchMove(move.id);
   return Accept(change.move.value);
+}
+
+// A move that refuses the pause is past its cutover or cancelled, and ends by itself.
+CommandResult PlacementState::On(const PauseAllMoves& change, const Moment& now) {
+  moves_paused_ = change.paused;
+  TouchMovesPaused();
+  for (const MoveId id : active_) On(PauseMove{id, change.paused}, now);
+  return Accept();
 }
 
 }  // namespace decree::rebalance

@@ -14,6 +14,7 @@
 //   pu + node (4 bytes)   true, while the node is ephemeral; from level 8 on
 //   po                    StoreRecord, once the store awaited a restore; from level 8 on
 //   pb                    BackupScheduleRecord, once it was set; from level 8 on
+//   pg                    true, while all moves are paused; from level 8 on
 //   pi + name             RememberAnswer
 //   pt                    slot of the last change of a token
 //   pt + name             TokenEntry
@@ -43,6 +44,7 @@ constexpr char kSplitWaitsRow[] = "pw";
 constexpr char kMonitorHistoryRow[] = "py";
 constexpr char kStoreRow[] = "po";
 constexpr char kBackupScheduleRow[] = "pb";
+constexpr char kMovesPausedRow[] = "pg";
 constexpr char kDiskHighMarkRow[] = "ph";
 constexpr char kFollowerReadsRow[] = "pe";
 
@@ -129,6 +131,7 @@ void PlacementState::TouchDiskUse(NodeId node, std::uint32_t disk) {
 void PlacementState::TouchEphemeral(NodeId node) {
   changed_.insert("pu" + BigEndian(node.value, 4));
 }
+void PlacementState::TouchMovesPaused() { changed_.insert(kMovesPausedRow); }
 void PlacementState::TouchRoots() { changed_.insert(kRootsRow); }
 void PlacementState::TouchSplitWaits() { changed_.insert(kSplitWaitsRow); }
 void PlacementState::TouchMonitorHistory() { changed_.insert(kMonitorHistoryRow); }
@@ -172,6 +175,8 @@ std::optional<std::string> PlacementState::EncodeRow(const std::string& key) con
       return Encode(store_);
     case 'b':
       return Encode(backup_schedule_);
+    case 'g':
+      return moves_paused_ ? std::optional(Encode(true)) : std::nullopt;
     case 'e':
       return Encode(settings_.follower_reads);
     case 'h':
@@ -237,6 +242,7 @@ bool PlacementState::DecodeRow(const std::string& key, const std::string& value)
   if (key == kMonitorHistoryRow) return DecodeInto(monitor_history_, value);
   if (key == kStoreRow) return DecodeInto(store_, value);
   if (key == kBackupScheduleRow) return DecodeInto(backup_schedule_, value);
+  if (key == kMovesPausedRow) return DecodeInto(moves_paused_, value);
   if (key == kDiskHighMarkRow) {
     settings_.disk_high_percent_is_set = true;
     return DecodeInto(settings_.disk_high_percent, value);

@@ -29,6 +29,7 @@ Status PlacementState::CheckSplit(ShardId id) const {
     return Error(Errc::kConflict,
                  "move " + ToString(shard->active_move) + " of " + name + " is running");
   }
+  if (moves_paused_) return Error(Errc::kConflict, kMovesArePaused);
   for (const ReplicaPlace& place : shard->entry.replicas) {
     if (const auto why = WhyGone(place)) {
       return Error(Errc::kImpossible, Describe(*why).insert(0, name + " must be repaired first: "));

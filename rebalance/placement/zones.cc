@@ -2,14 +2,18 @@
 
 #include <algorithm>
 
+#include "rebalance/move/move_members.h"
+
 namespace decree::rebalance {
 namespace {
 
 // How many voters the cluster has room for if no zone may hold more than `per_zone`.
-std::size_t VoterCapacity(const PlacementState& state, std::size_t per_zone) {
+std::size_t VoterCapacity(const PlacementState& state, std::size_t per_zone,
+                          const std::set<NodeId>& leaving = {}) {
   const auto works = [](const DiskRecord& disk) { return disk.takes_replicas(); };
   std::map<std::string, std::size_t> nodes;
   for (const auto& [id, node] : state.nodes()) {
+    if (leaving.contains(id)) continue;
     if (node.state == NodeState::kUp && std::ranges::any_of(node.disks, works)) ++nodes[node.zone];
   }
   std::size_t capacity = 0;
@@ -50,6 +54,21 @@ std::map<std::string, std::vector<ShardId>> AvoidableZoneMajorities(const Placem
   for (const ShardRecord& shard : state.shards()) examine(shard.id, shard);
   examine(kPlacementShard, state.placement());
   return found;
+}
+
+std::size_t VotersWithout(const PlacementState& state, const std::set<NodeId>& leaving) {
+  const std::size_t nodes = VoterCapacity(state, SIZE_MAX, leaving);
+  return VotesOf(std::clamp<std::size_t>(nodes, 1, state.settings().replicas));
+}
+
+bool CanSurviveAnyZone(const PlacementState& state, const std::set<NodeId>& leaving) {
+  const auto stays_in_a_zone = [&](const auto& item) {
+    const auto& [id, node] = item;
+    return node.state == NodeState::kUp && !node.zone.empty() && !leaving.contains(id);
+  };
+  const std::size_t voters = VotersWithout(state, leaving);
+  return std::ranges::any_of(state.nodes(), stays_in_a_zone) &&
+         VoterCapacity(state, voters / 2, leaving) >= voters;
 }
 
 }  // namespace decree::rebalance

@@ -176,6 +176,7 @@ class Starter {
       : view_(view), failed_(FailedMovesOf(*view.state)), limits_(view) {}
 
   void Offer(const PlannedMove& move) {
+    if (view_.state->moves_paused()) return Block(move, "switched_off", kMovesArePaused);
     if (IsBehind(move)) return;
     if (limits_.IsBusy(move.start.shard)) {
       return Block(move, "in_flight", "another move of its shard is in flight");

@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "client/bulk/admin_json.h"
+#include "client/bulk/admin_call.h"
 #include "server/embedded/node_access.h"
 #include "server/embedded/poll_until.h"
 
@@ -42,21 +42,20 @@ class Departure {
   Status Step(const Client& client, milliseconds wait) {
     removed_ = server_.core().removed();
     if (removed_) return {};
-    const auto listed = bulk::CallAdmin(client, "GET", "nodes", nullptr, wait);
+    const auto listed = bulk::CallAdmin<admin::Nodes>(client, "GET", "nodes", nullptr, wait);
     // The last node may stop before its answer to the removal arrives. A cluster that still runs
     // forgets a silent, empty node by itself.
     if (!listed) return at_stop_ && drained_ ? Status() : listed.error();
     std::string state = "removed";  // an ephemeral node is then no longer listed
-    std::uint32_t replicas = 0;
+    std::uint64_t replicas = 0;
     bool has_peers = false;
-    for (const boost::json::value& node : bulk::ArrayField(*listed, "nodes")) {
-      const std::string its_state = bulk::TextField(node, "state");
-      if (bulk::NumberField(node, "id") == server_.core().id().value) {
-        state = its_state;
-        replicas = bulk::NumberField(node, "replicas");
+    for (const admin::Node& node : listed->nodes) {
+      if (node.id == server_.core().id().value) {
+        state = node.state;
+        replicas = node.replicas;
       } else {
         // A dead one may only have lost sight of the placement group, and needs it to leave.
-        has_peers = has_peers || its_state != "removed";
+        has_peers = has_peers || !node.removed();
       }
     }
     removed_ = state == "removed";

@@ -1,43 +1,34 @@
 #include "server/embedded/node_admin.h"
 
 #include <algorithm>
-#include <boost/json.hpp>
 
-#include "client/bulk/admin_json.h"
+#include "client/bulk/admin_call.h"
+#include "kv/json/admin_moves.h"
 #include "server/embedded/poll_until.h"
 
 namespace decree {
 namespace {
 
-namespace json = boost::json;
-
-using bulk::ArrayField;
-using bulk::FieldOf;
-using bulk::NumberField;
-using bulk::TextField;
-
-Result<json::value> GetAdminJson(const Client& client, const std::string& resource,
-                                 std::chrono::milliseconds timeout = kNodeAdminTimeout) {
-  return bulk::CallAdmin(client, "GET", resource, nullptr, timeout);
+template <class Resource>
+Result<Parsed<Resource>> GetResource(const Client& client, const std::string& resource,
+                                     std::chrono::milliseconds timeout = kNodeAdminTimeout) {
+  return bulk::CallAdmin<Resource>(client, "GET", resource, nullptr, timeout);
 }
 
-ShardInfo ToShardInfo(const json::value& shard) {
-  ShardInfo info{.id = NumberField(shard, "id"),
-                 .keys = NumberField<std::uint64_t>(shard, "keys"),
-                 .bytes = NumberField<std::uint64_t>(shard, "bytes")};
-  if (const std::uint32_t leader = NumberField(shard, "leader")) info.leader = leader;
-  for (const json::value& replica : ArrayField(shard, "replicas")) {
-    info.replicas.push_back({NumberField(replica, "node"), NumberField(replica, "disk"),
-                             TextField(replica, "role") == "voter"});
+std::uint32_t Narrowed(std::uint64_t count) { return static_cast<std::uint32_t>(count); }
+
+ShardInfo ToShardInfo(const admin::Shard& shard) {
+  ShardInfo info{.id = shard.id.value, .keys = shard.keys, .bytes = shard.bytes};
+  info.leader = shard.leader;
+  for (const admin::Replica& replica : shard.replicas) {
+    info.replicas.push_back({replica.node, replica.disk.value_or(0), replica.votes()});
   }
   return info;
 }
 
-std::optional<ScheduledBackupInfo> ToScheduledBackupInfo(const json::value* backup) {
-  if (backup == nullptr || !backup->is_object()) return std::nullopt;
-  ScheduledBackupInfo info{TextField(*backup, "location"), {}, TextField(*backup, "error")};
-  if (const auto time_ms = NumberField<std::int64_t>(*backup, "time"))
-    info.time.emplace(std::chrono::milliseconds(time_ms));
+ScheduledBackupInfo ToScheduledBackupInfo(const admin::LastBackup& backup) {
+  ScheduledBackupInfo info{backup.location, {}, backup.error.value_or("")};
+  if (backup.time) info.time.emplace(std::chrono::milliseconds(*backup.time));
   return info;
 }
 
@@ -52,31 +43,26 @@ Result<AdminReply> Administer(const Client& client, std::string_view method,
 }
 
 Result<ClusterStatus> ReadClusterStatus(const Client& client) {
-  const Result<json::value> cluster = GetAdminJson(client, "cluster");
+  const auto cluster = GetResource<admin::Cluster>(client, "cluster");
   if (!cluster) return cluster.error();
-  const Result<json::value> nodes = GetAdminJson(client, "nodes");
+  const auto nodes = GetResource<admin::Nodes>(client, "nodes");
   if (!nodes) return nodes.error();
-  const Result<json::value> shards = GetAdminJson(client, "shards");
+  const auto shards = GetResource<admin::Shards>(client, "shards");
   if (!shards) return shards.error();
-  ClusterStatus status{.leader = NumberField(*cluster, "leader"),
-                       .nodes_up = NumberField(*cluster, "nodes_up"),
-                       .shards_healthy = NumberField(*cluster, "shards_healthy"),
-                       .shards_under_replicated = NumberField(*cluster, "shards_under_replicated"),
-                       .shards_leaderless = NumberField(*cluster, "shards_leaderless"),
-                       .moves_active = NumberField(*cluster, "moves_active")};
-  for (const json::value& node : ArrayField(*nodes, "nodes")) {
-    status.nodes.push_back(
-        {NumberField(node, "id"), TextField(node, "name"), TextField(node, "zone"),
-         TextField(node, "rpc"), TextField(node, "state"), NumberField(node, "replicas"),
-         NumberField(node, "leaders"), NumberField<std::uint64_t>(node, "bytes")});
+  ClusterStatus status{.leader = cluster->leader,
+                       .nodes_up = Narrowed(cluster->nodes_up),
+                       .shards_healthy = Narrowed(cluster->shards_healthy),
+                       .shards_under_replicated = Narrowed(cluster->shards_under_replicated),
+                       .shards_leaderless = Narrowed(cluster->shards_leaderless),
+                       .moves_active = Narrowed(cluster->moves_active)};
+  for (const admin::Node& node : nodes->nodes) {
+    status.nodes.push_back({node.id, node.name, node.zone, node.rpc, node.state,
+                            Narrowed(node.replicas), Narrowed(node.leaders), node.bytes});
   }
-  for (const json::value& shard : ArrayField(*shards, "shards"))
-    status.shards.push_back(ToShardInfo(shard));
-  status.backup = ToScheduledBackupInfo(FieldOf(*cluster, "backup"));
-  for (const json::value& node : ArrayField(*cluster, "nodes_awaiting_restore")) {
-    boost::system::error_code ignored;
-    status.nodes_awaiting_restore.push_back(node.to_number<std::uint32_t>(ignored));
-  }
+  for (const admin::Shard& shard : shards->shards) status.shards.push_back(ToShardInfo(shard));
+  if (cluster->backup) status.backup = ToScheduledBackupInfo(*cluster->backup);
+  status.nodes_awaiting_restore = cluster->nodes_awaiting_restore;
+  status.shards_unavailable = Narrowed(cluster->shards_unavailable);
   return status;
 }
 
@@ -97,14 +83,14 @@ Status WaitForMoveToEnd(const Client& client, std::uint64_t move,
                         std::chrono::milliseconds timeout) {
   const std::string id = std::to_string(move);
   return PollUntil(timeout, [&](std::chrono::milliseconds left) -> Status {
-    const Result<json::value> state = GetAdminJson(client, "moves/" + id, left);
+    const auto state = GetResource<admin::Move>(client, "moves/" + id, left);
     if (!state) return state.error();
-    const std::string stage = TextField(*state, "stage");
-    if (stage == "done") return {};
-    if (stage == "rolled_back")
+    if (state->done()) return {};
+    if (state->ended()) {
       return Error(Errc::kConflict,
-                   "move " + id + " was rolled back: " + TextField(*state, "error"));
-    return Error(Errc::kDeadlineExceeded, "move " + id + " is still at stage " + stage);
+                   "move " + id + " was rolled back: " + state->error.value_or(""));
+    }
+    return Error(Errc::kDeadlineExceeded, "move " + id + " is still at stage " + state->stage);
   });
 }
 

@@ -2,8 +2,10 @@
 #include <filesystem>
 #include <utility>
 
+#include "client/bulk/admin_call.h"
 #include "decree/node.h"
 #include "kv/base/process_exit.h"
+#include "kv/json/admin_moves.h"
 #include "kv/routing/cache/cache_table.h"
 #include "server/embedded/backup_host.h"
 #include "server/embedded/local_backend.h"
@@ -41,14 +43,10 @@ Status Drop(const Result<AdminReply>& reply) {
 }
 
 Result<std::uint64_t> MoveIdOf(const Result<AdminReply>& reply) {
-  if (!reply) return reply.error();
-  boost::system::error_code ignored;
-  const json::value answer = json::parse(reply->body, ignored);
-  const auto* object = answer.if_object();
-  const json::value* id = object ? object->if_contains("id") : nullptr;
-  if (!id || !id->is_number())
-    return Error(Errc::kCorruption, "the response has no move ID: " + reply->body);
-  return id->to_number<std::uint64_t>(ignored);
+  const auto move = bulk::ParseAnswer<admin::Accepted>(reply);
+  if (!move) return move.error();
+  if (!move->id) return Error(Errc::kCorruption, "the response has no move ID: " + reply->body);
+  return *move->id;
 }
 
 }  // namespace
@@ -207,10 +205,8 @@ std::uint16_t Node::admin_http_port() const { return impl_->server->ports().admi
 
 Result<std::uint64_t> Node::MoveShard(std::uint32_t shard, std::uint32_t from_node,
                                       std::uint32_t to_node, MoveDisks disks) {
-  json::object body{{"shard", shard}, {"from", from_node}, {"to", to_node}};
-  if (disks.from) body["from_disk"] = *disks.from;
-  if (disks.to) body["to_disk"] = *disks.to;
-  return MoveIdOf(Administer(client(), "POST", "/v1/admin/moves", json::serialize(body)));
+  const admin::MoveRequest move{ShardId{shard}, from_node, to_node, disks.from, disks.to};
+  return MoveIdOf(Administer(client(), "POST", "/v1/admin/moves", json::serialize(ToJson(move))));
 }
 
 Result<std::uint64_t> Node::SplitShard(std::uint32_t shard) {

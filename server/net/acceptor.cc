@@ -12,6 +12,7 @@
 #include "kv/dial/private_socket.h"
 #include "server/net/acceptor_impl.h"
 #include "server/net/address.h"
+#include "server/net/throttled_log.h"
 
 namespace decree::net {
 namespace {
@@ -79,7 +80,7 @@ void Dismiss(std::shared_ptr<Handshake> failed) {
 struct Acceptor::Impl : std::enable_shared_from_this<Acceptor::Impl> {
   Impl(Runtime& r, LogSink l, std::size_t most, Guard* g, Duration moment)
       : runtime(r),
-        log(std::move(l)),
+        log(Throttled(std::move(l))),
         max_connections(most),
         guard(g),
         acceptor(r.worker(0).io()),
@@ -265,7 +266,7 @@ void Acceptor::Impl::Secure(Worker& worker, std::shared_ptr<const TlsContext> tl
                          }
                          --handshakes;
                          if (!error || !begun->seat) return;
-                         if (log && guard->NoteStranger(remote)) {
+                         if (log) {
                            log(LogLevel::kInfo, "TLS handshake failed with " + remote +
                                                     " on port " + std::to_string(bound.port) +
                                                     ": " + begun->wire.WhyNot(error));

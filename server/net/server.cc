@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "kv/base/utf8.h"
+#include "kv/json/admin_cluster.h"
 #include "server/net/acceptor.h"
 #include "server/net/auth/guard.h"
 #include "server/net/cpu_limit.h"
@@ -413,17 +414,16 @@ void Server::Impl::MakeListeners() {
 void Server::Impl::TellOfItself(const std::function<void(std::string)>& done) {
   auto& source = http ? http->metrics() : *metrics;
   source.Tell(node::kControlWorker, [this, done](const std::string& page) {
-    namespace json = boost::json;
-    json::array log;
+    admin::NodeItself told{.id = core->id().value,
+                           .version = DECREE_VERSION,
+                           .ready = core->ready() && core->WhyRefusesClients().empty(),
+                           .settings = options.settings,
+                           .metrics = page};
     for (const RecentLog::Line& line : recent->lines()) {
-      const char* const level = line.level == LogLevel::kError ? "error" : "warn";
-      log.push_back(json::object{{"time", line.time_ms}, {"level", level}, {"line", line.text}});
+      told.log.push_back(
+          {line.time_ms, line.level == LogLevel::kError ? "error" : "warn", line.text});
     }
-    const bool ready = core->ready() && core->WhyRefusesClients().empty();
-    const json::object told{{"id", core->id().value}, {"version", DECREE_VERSION},
-                            {"ready", ready}, {"settings", options.settings},
-                            {"log", std::move(log)},  {"metrics", page}};
-    done(ToUtf8(json::serialize(told)));
+    done(ToUtf8(boost::json::serialize(decree::ToJson(told))));
   });
 }
 

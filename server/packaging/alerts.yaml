@@ -5,6 +5,13 @@
 groups:
   - name: decree
     rules:
+      - alert: DecreeShardsUnavailable
+        expr: max by (job) (decree_shards_unavailable) > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $value }} shards have lost their quorum'
+          action: 'Run `decree status`. Its first alarm names the nodes to bring back.'
       - alert: DecreeShardsWithoutLeader
         expr: max by (job) (decree_shards_leaderless) > 0
         for: 30s

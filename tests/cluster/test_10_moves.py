@@ -72,7 +72,7 @@ def test_a_node_under_maintenance_leads_nothing_and_is_not_replaced(cluster):
     first.set(dead_node_delay_s=1)
     wait_until("it leads something",
                lambda: any(s["leader"] == other.id for s in cluster.shards()), 40)
-    done = cluster.cli("node", "drain", str(other.id), "--for", "10m")
+    done = cluster.cli("node", "drain", str(other.id), "--for", "10m", "--force")
     expect(done.returncode == 0, f"node drain --for: {done.stderr!r}")
     wait_until("it leads nothing", lambda: cluster.leads_nothing(other), 40)
     moves = len(first.get_json("/v1/admin/moves")["moves"])

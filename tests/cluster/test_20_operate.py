@@ -215,7 +215,7 @@ def test_nodes_and_leaders(cluster):
     undrained = _post(first, f"/v1/admin/nodes/{fourth.id}:undrain")
     expect(undrained.status == 202, f"an undrain: {undrained}")
     wait_until("it is up again", lambda: _state(first, fourth) == "up", 20)
-    done = cluster.cli("node", "drain", str(third.id), "--for", "1m")
+    done = cluster.cli("node", "drain", str(third.id), "--for", "1m", "--force")
     expect(done.returncode == 0, f"maintenance: {done}")
     wait_until("it leads nothing", lambda: cluster.leads_nothing(third), 30)
     expect(_state(first, third) == "draining", "it keeps its copies")

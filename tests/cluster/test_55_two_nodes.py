@@ -19,7 +19,8 @@ def two_copies(cluster):
 
 def test_each_node_can_stop_for_maintenance(cluster):
     for node in two_copies(cluster):
-        said = run(cluster, "node", "drain", str(node.id), "--for", "10m", "--wait").stdout
+        said = run(cluster, "node", "drain", str(node.id), "--for", "10m", "--wait",
+                   "--force").stdout
         expect(b"only after their votes have moved" in said, said)
         node.kill()
         fill(cluster)
@@ -31,7 +32,11 @@ def test_each_node_can_stop_for_maintenance(cluster):
 
 def test_maintenance_warns_if_no_replica_can_take_the_vote(cluster):
     cluster.first(1)
-    done = run(cluster, "node", "drain", "1", "--for", "1s", "--wait", status=1)
+    drain = ("node", "drain", "1", "--for", "1s")
+    expect(b"pass --force" in run(cluster, *drain, status=1).stderr, "it is refused by default")
+    done = run(cluster, *drain, "--dry-run")
+    expect(b"does not keep all quorums" in done.stdout and b"--force" in done.stderr, f"{done}")
+    done = run(cluster, *drain, "--wait", "--force", status=1)
     expect(b"will be unavailable" in done.stdout and b"still led" in done.stderr, f"{done}")
 
 

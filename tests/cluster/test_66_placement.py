@@ -66,7 +66,8 @@ def test_a_full_disk_fails_the_strict_check_until_its_replicas_have_left(cluster
         _cli(cluster, "node", "check-stop", 2)
         second.kill()
         _store(first, range(40), 10)
-        expect("warning: " in _cli(cluster, "node", "drain", 4, "--for", "1m"), "no warning")
+        forced = _cli(cluster, "node", "drain", 4, "--for", "1m", "--force")
+        expect("warning: " in forced, "no warning")
 
 
 def test_a_replica_without_room_for_its_snapshot_is_reported_and_rebuilt(cluster):

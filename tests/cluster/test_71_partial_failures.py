@@ -94,6 +94,7 @@ def test_a_node_with_a_new_volume_replaces_its_predecessor_at_once(cluster):
     pod.start()
     wait_until("it has all replicas",
                lambda: pod.call("GET", "/readyz?strict=true").status == 200, 60)
-    cluster.cli("--timeout", "20s", "node", "drain", "pod", "--for", "1m").check_returncode()
+    done = cluster.cli("--timeout", "20s", "node", "drain", "pod", "--for", "1m", "--force")
+    done.check_returncode()
     nodes = first.get_json("/v1/admin/nodes")["nodes"]
     expect([node["id"] for node in nodes if node.get("maintained_until")] == [4], nodes)

@@ -156,7 +156,7 @@ def test_a_drain_and_a_removal_name_them(cluster):
         expect(done.stderr.count(snapshot.encode()) == 1, f"{done}")
 
     expect_named("node", "check-stop", holder.id, status=1)
-    expect_named("node", "drain", holder.id, "--for", "1m")
+    expect_named("node", "drain", holder.id, "--for", "1m", "--force")
     run(cluster, "node", "undrain", holder.id)
     expect_named("node", "drain", holder.id, "--wait")
     expect_named("node", "check-stop", holder.id)

@@ -94,7 +94,7 @@ TEST(GoldenPlacementTest, CommandsSayWhatTheySaid) {
   constexpr std::size_t kOfLevel4 = 1;  // in golden_level_4_test.cc
   constexpr std::size_t kOfLevel5 = 3;  // in golden_founding_test.cc and golden_disk_use_test.cc
   constexpr std::size_t kOfLevel6 = 1;  // in golden_disk_use_test.cc
-  constexpr std::size_t kOfLevel8 = 6;  // in golden_restore_test.cc
+  constexpr std::size_t kOfLevel8 = 7;  // in golden_restore_test.cc
   EXPECT_EQ(changes.size() + kOfLevel2 + kOfLevel3 + kOfLevel4 + kOfLevel5 + kOfLevel6 + kOfLevel8,
             std::variant_size_v<PlacementChange>)
       << "a command is not recorded";

@@ -35,6 +35,10 @@ TEST(GoldenRestoreTest, CommandsRowsAndSavedSettingsStayTheSame) {
   for (const auto& [key, value] : state.TakeChangedRows()) {
     if (key.starts_with("pu")) expect("Row-pu", *value);
   }
+  apply("PauseAllMoves", PauseAllMoves{});
+  for (const auto& [key, value] : state.TakeChangedRows()) {
+    if (key == "pg") expect("Row-pg", *value);
+  }
 }
 
 }  // namespace

@@ -160,6 +160,10 @@ class InstallDepsTest(InDirectory):
                              self.install("debian", 12, "--tests")[1])
         self.assertNotIn("clang-22", self.install("debian", 12, "--quick")[1])
 
+    def test_go_is_installed_for_the_tests_and_the_linters_only(self):
+        for option, wanted in (("--quick", True), ("--lint", True), ("--release", False)):
+            self.assertEqual("golang-go" in self.install("debian", 12, option)[1], wanted, option)
+
     def test_only_a_newly_installed_nginx_is_disabled(self):
         once_requested = "grep -q nginx calls && echo ii"
         _, calls = self.install("debian", 12, "--quick", dpkg_query=once_requested)

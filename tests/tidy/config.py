@@ -33,7 +33,8 @@ LAYERS = [
     ("tests", ["tests/*"]),
 ]
 
-_NODE = {"public", "base", "upgrade", "api", "txn", "consensus", "store", "rebalance", "node"}
+_NODE = {"public", "base", "upgrade", "api", "txn", "consensus", "store", "rebalance", "node",
+         "json"}
 
 # Who may include whom. A layer may always include itself. "*": everything.
 EDGES = {
@@ -51,15 +52,15 @@ EDGES = {
     "rebalance": {"public", "base", "upgrade", "api", "consensus"},
     "rebalance_main": {"public", "base", "api", "consensus", "rebalance"},
     "node": _NODE,
-    "net": _NODE | {"json", "trust", "dial", "objects"},
+    "net": _NODE | {"trust", "dial", "objects"},
     "client_public": {"public"},
     "client": {"public", "base", "api", "trust", "dial", "client_public"},
     "node_public": {"public", "client_public"},
     "objects": {"public", "base", "trust", "dial", "store"},
-    "bulk": {"public", "base", "api", "client", "client_public"},
+    "bulk": {"public", "base", "api", "json", "client", "client_public"},
     "backup_directory": {"public", "base", "upgrade", "api", "store", "rocks", "client_public"},
     "backup": {"public", "base", "api", "trust", "objects", "bulk", "client", "client_public",
-               "backup_directory"},
+               "backup_directory", "json"},
     "main": _NODE | {"rocks", "net", "objects", "bulk", "backup", "client", "client_public",
                      "node_public"},
     "cli": {"public", "base", "api", "json", "trust", "client", "client_public", "node_public",

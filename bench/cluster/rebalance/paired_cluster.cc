@@ -24,7 +24,7 @@ void PairedCluster::Prepare() {
 }
 
 void PairedCluster::StartLoad() {
-  run_.report["cluster_settings"] = cluster_.Get("settings");
+  run_.report["cluster_settings"] = cluster_.Settings().json;
   cluster_.LimitCpu(true);
   recorder_.Start(0);
 }
@@ -55,8 +55,8 @@ void PairedCluster::Close() {
 }
 
 void PairedCluster::PauseBalancer() {
-  if (At(cluster_.Get("settings"), "rebalance") == "on") cluster_.Set({{"rebalance", "off"}});
-  cluster_.AwaitIdle({});
+  if (cluster_.Settings().rebalance.on) cluster_.Set({{"rebalance", "off"}});
+  cluster_.AwaitIdle();
 }
 
 }  // namespace decree::cli

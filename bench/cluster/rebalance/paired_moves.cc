@@ -44,29 +44,29 @@ class AlternatingRun {
   void Window(const std::string& kind, double seconds, std::size_t moves) {
     subject_.BeginWindow(kind);
     for (; subject_.WindowAge() < seconds; SleepSeconds(kMovePollS)) {
-      for (json::array busy = MovingShards(); busy.size() < moves;) busy.push_back(StartMove(busy));
+      for (auto busy = MovingShards(); busy.size() < moves;) busy.push_back(StartMove(busy));
     }
     BenchCluster::Await("the end of the moves", [&] { return MovingShards().empty(); }, kMovePollS);
   }
 
   // No more moves than run at once can have ended since the last call.
-  json::array MovingShards() { return subject_.recorder().FollowMoves(args_.moves); }
+  std::vector<ShardId> MovingShards() { return subject_.recorder().FollowMoves(args_.moves); }
 
   // Returns its shard. The options allow no more moves than shards, so one is free.
-  json::value StartMove(const json::array& busy) {
-    const json::value shards = cluster_.Get("shards");
+  ShardId StartMove(const std::vector<ShardId>& busy) {
+    const admin::Shards shards = cluster_.Shards();
     while (true) {
-      const json::object move = OrThrow(ChooseMove(shards, nodes_, next_move_++));
-      if (std::ranges::contains(busy, move.at("shard"))) continue;
-      cluster_.Call("POST", "moves", move);
-      return move.at("shard");
+      const admin::MoveRequest move = OrThrow(ChooseMove(shards, nodes_, next_move_++));
+      if (std::ranges::contains(busy, move.shard)) continue;
+      cluster_.Call("POST", "moves", ToJson(move));
+      return move.shard;
     }
   }
 
   const RebalanceArgs& args_;
   PairedCluster& subject_;
   BenchCluster& cluster_;
-  json::value nodes_;
+  admin::Nodes nodes_;
   std::uint32_t next_move_ = 0;
 };
 

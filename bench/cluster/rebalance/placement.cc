@@ -8,30 +8,22 @@
 
 namespace decree::cli {
 
-Result<json::object> ChooseMove(const json::value& shards, const json::value& nodes,
-                                std::uint32_t number) {
-  const json::value& shard = List(shards, "shards").at(number % List(shards, "shards").size());
-  const json::array& replicas = List(shard, "replicas");
-  Result<json::object> within_a_node = Error(Errc::kImpossible,
-                                             "cannot move a replica because every node holds every "
-                                             "shard: add a node or a disk, or use --observe");
-  for (const json::value& node : List(nodes, "nodes")) {
-    if (At(node, "state") != "up") continue;
-    const json::value& id = At(node, "id");
-    const auto held =
-        std::ranges::find(replicas, id, [](const auto& one) { return At(one, "node"); });
+Result<admin::MoveRequest> ChooseMove(const admin::Shards& shards, const admin::Nodes& nodes,
+                                      std::uint32_t number) {
+  const admin::Shard& shard = shards.shards.at(number % shards.shards.size());
+  const std::vector<admin::Replica>& replicas = shard.replicas;
+  Result<admin::MoveRequest> within_a_node =
+      Error(Errc::kImpossible,
+            "cannot move a replica because every node holds every shard: add a node or a disk, or "
+            "use --observe");
+  for (const admin::Node& node : nodes.nodes) {
+    if (node.state != "up") continue;
+    const auto held = std::ranges::find(replicas, node.id, &admin::Replica::node);
     if (held == replicas.end())
-      return json::object{{"shard", At(shard, "id")},
-                          {"from", At(replicas.at(number % replicas.size()), "node")},
-                          {"to", id}};
-    for (const json::value& disk : List(node, "disks")) {
-      if (within_a_node || At(disk, "id") == At(*held, "disk") || At(disk, "state") != "ok")
-        continue;
-      within_a_node = json::object{{"shard", At(shard, "id")},
-                                   {"from", id},
-                                   {"to", id},
-                                   {"from_disk", At(*held, "disk")},
-                                   {"to_disk", At(disk, "id")}};
+      return admin::MoveRequest{shard.id, replicas.at(number % replicas.size()).node, node.id};
+    for (const admin::Disk& disk : node.disks) {
+      if (within_a_node || disk.id == held->disk || disk.state != "ok") continue;
+      within_a_node = admin::MoveRequest{shard.id, node.id, node.id, held->disk, disk.id};
     }
   }
   return within_a_node;
@@ -56,7 +48,7 @@ double LeastBytes(std::vector<double> sizes, const std::vector<std::uint64_t>& c
 }
 
 json::object FillingJson(const std::vector<Spread>& spreads, const json::array& moved,
-                         const json::value& shards, std::size_t newcomers) {
+                         const admin::Shards& listed, std::size_t newcomers) {
   json::object filling{{"replicas", json::array()}};
   std::vector<std::uint64_t> fewest;
   for (const Spread& spread : spreads) {
@@ -83,13 +75,13 @@ json::object FillingJson(const std::vector<Spread>& spreads, const json::array& 
   // the factor for the others.
   std::vector<double> sizes, unmoved;
   double rows = 0;
-  for (const json::value& shard : List(shards, "shards")) {
-    const auto found = smallest_move.find(Field(shard, "id"));
+  for (const admin::Shard& shard : listed.shards) {
+    const auto found = smallest_move.find(CellText(shard.id));
     if (found == smallest_move.end()) {
-      unmoved.push_back(Number(shard, "bytes"));
+      unmoved.push_back(static_cast<double>(shard.bytes));
     } else {
       sizes.push_back(found->second);
-      rows += Number(shard, "bytes");
+      rows += static_cast<double>(shard.bytes);
     }
   }
   const double factor = Share(std::reduce(sizes.begin(), sizes.end()), rows);

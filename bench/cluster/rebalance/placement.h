@@ -9,8 +9,8 @@
 namespace decree::cli {
 
 // The manual move with this number. The shards take turns.
-Result<json::object> ChooseMove(const json::value& shards, const json::value& nodes,
-                                std::uint32_t number);
+Result<admin::MoveRequest> ChooseMove(const admin::Shards& shards, const admin::Nodes& nodes,
+                                      std::uint32_t number);
 
 // As many replicas as the new node has in the end, but no more than the mean, rounded down.
 std::uint64_t FewestMoves(const Spread& spread, std::uint32_t newcomer);
@@ -19,6 +19,6 @@ double LeastBytes(std::vector<double> sizes, const std::vector<std::uint64_t>& c
 // Compares the moves of the phase add_node with that minimum. `spreads` has one entry after each
 // join, whose `newcomers` are the last nodes in it.
 json::object FillingJson(const std::vector<Spread>& spreads, const json::array& moved,
-                         const json::value& shards, std::size_t newcomers = 1);
+                         const admin::Shards& listed, std::size_t newcomers = 1);
 
 }  // namespace decree::cli

@@ -4,7 +4,6 @@
 #include <cmath>
 
 #include "bench/cluster/results/bench_timeline.h"
-#include "client/cli/commands/move_view.h"
 #include "client/cli/interrupt.h"
 
 namespace decree::cli {
@@ -99,25 +98,25 @@ void Recorder::Enter(const std::string& name) {
 
 void Recorder::EndInterval() {
   NoteMoves(false);
-  const json::value nodes = PollNodes();
+  const admin::Nodes nodes = PollNodes();
   if (interval_ == "calm" || interval_ == "balance" || interval_ == "settle") return;
-  run_.disks.push_back({{"phase", interval_}, {"disks", DisksJson(nodes, cluster_.Get("shards"))}});
+  run_.disks.push_back({{"phase", interval_}, {"disks", DisksJson(nodes, cluster_.Shards())}});
 }
 
-json::value Recorder::PollNodes() {
-  json::value nodes = cluster_.Get("nodes");
-  for (const json::value& node : List(nodes, "nodes")) {
-    const std::string state = Field(node, "state");
-    const std::string before = std::exchange(node_states_[Field(node, "id")], state);
+admin::Nodes Recorder::PollNodes() {
+  admin::Nodes nodes = cluster_.Nodes();
+  for (const admin::Node& node : nodes.nodes) {
+    const std::string& state = node.state;
+    const std::string before = std::exchange(node_states_[node.id], state);
     if (before != state && (load_ || state == "draining")) {
       run_.events.push_back({{"at_s", load_ ? Now() : 0},
-                             {"node", At(node, "id")},
+                             {"node", node.id},
                              {"state", load_ && before.empty() ? "joined" : state}});
     }
   }
   if (const auto addresses = HttpAddresses(nodes); http_ && !addresses.empty())
     http_->SetAddresses(addresses);
-  const auto serving = std::ranges::count_if(List(nodes, "nodes"), ServesRequests);
+  const auto serving = std::ranges::count_if(nodes.nodes, ServesRequests);
   if (args_.per_node && serving > 0) {
     in_flight_ = args_.in_flight * static_cast<std::size_t>(serving);
     if (load_) load_->SetInFlight(in_flight_);
@@ -125,17 +124,15 @@ json::value Recorder::PollNodes() {
   return nodes;
 }
 
-json::array Recorder::NoteMoves(bool also_running, const std::string& query) {
-  const json::value moves = cluster_.Get("moves" + query);
-  json::array running;
-  for (const json::value& move : List(moves, "moves")) {
-    if (!MoveEnded(move)) running.push_back(At(move, "shard"));
-    if (!(MoveEnded(move) || also_running) || !noted_moves_.insert(Field(move, "id")).second ||
-        !load_)
-      continue;
+std::vector<ShardId> Recorder::NoteMoves(bool also_running, const std::string& query) {
+  const auto listed = cluster_.Call<admin::Moves>("GET", "moves" + query);
+  std::vector<ShardId> running;
+  for (const admin::Move& move : listed.moves) {
+    if (!move.ended()) running.push_back(move.shard);
+    if (!(move.ended() || also_running) || !noted_moves_.insert(move.id).second || !load_) continue;
     json::object& span = run_.moved.emplace_back(MoveSpanJson(move, began_ms_)).as_object();
-    span.insert({{"phase", interval_}, {"running", !MoveEnded(move)}});
-    if (!MoveEnded(move)) span["to_s"] = Now();
+    span.insert({{"phase", interval_}, {"running", !move.ended()}});
+    if (!move.ended()) span["to_s"] = Now();
   }
   return running;
 }

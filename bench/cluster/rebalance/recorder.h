@@ -26,10 +26,10 @@ class Recorder {
   // Like Enter, but sends no request, and also ends an interval of the same name. Returns the time.
   double Cut(const std::string& name) { return load_->Cut(interval_ = name); }
   // Notes the nodes' changes, and directs the load to those that are up. Returns the nodes.
-  json::value PollNodes();
+  admin::Nodes PollNodes();
   // Notes the last `ended` moves, in case the cluster cannot list them at the end. Returns the
   // shards of the moves that are running.
-  json::array FollowMoves(std::size_t ended = 32) {
+  std::vector<ShardId> FollowMoves(std::size_t ended = 32) {
     return NoteMoves(false, "?ended=" + std::to_string(ended));
   }
   void StopLoad() { load_->Stop(); }
@@ -40,7 +40,7 @@ class Recorder {
 
  private:
   void EndInterval();
-  json::array NoteMoves(bool also_running, const std::string& query = "");
+  std::vector<ShardId> NoteMoves(bool also_running, const std::string& query = "");
 
   const RebalanceArgs& args_;
   BenchCluster& cluster_;
@@ -51,8 +51,8 @@ class Recorder {
   std::size_t in_flight_ = args_.in_flight;  // for all nodes
   double began_ms_ = 0;                      // since 1970
   std::string interval_ = "warm_up";
-  std::set<std::string> noted_moves_;
-  std::map<std::string, std::string> node_states_;
+  std::set<std::uint64_t> noted_moves_;
+  std::map<std::uint32_t, std::string> node_states_;
   std::vector<std::string> complaints_;
   std::optional<Load> load_;
 };

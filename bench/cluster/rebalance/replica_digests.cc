@@ -10,14 +10,14 @@ namespace decree::cli {
 
 json::object CompareReplicas(BenchCluster& cluster, Recording& run) {
   cluster.Say("comparing replicas");
-  const json::value shards = cluster.Get("shards");
+  const admin::Shards listed = cluster.Shards();
   json::array digests;
   std::size_t equal = 0;
-  for (const json::value& shard : List(shards, "shards")) {
+  for (const admin::Shard& shard : listed.shards) {
     if (Interrupted()) throw BenchFailure(GivenUp());
-    const ShardCheck check = OrThrow(CheckShard(cluster.db(), Field(shard, "id"), kRunTimeout));
-    const json::array& replicas = List(check.answer, "replicas");
-    digests.emplace_back(replicas.empty() ? "-" : Field(replicas.front(), "digest"));
+    const ShardCheck check = OrThrow(CheckShard(cluster.db(), CellText(shard.id), kRunTimeout));
+    const std::vector<admin::CheckedReplica>& replicas = check.answer.replicas;
+    digests.emplace_back(replicas.empty() ? "-" : CellText(replicas.front().digest));
     equal += check.equal;
     if (!check.equal) run.problems.push_back("shard " + check.shard + ": " + check.problem);
   }

@@ -48,7 +48,7 @@ class RebalanceRun {
 
  private:
   void Observe() {
-    run_.report["cluster_settings"] = cluster_.Get("settings");
+    run_.report["cluster_settings"] = cluster_.Settings().json;
     recorder_.Fill();
     recorder_.Start(args_.rate);
     context_.err << "observing for " << FormatSeconds(args_.observe_s)
@@ -57,7 +57,7 @@ class RebalanceRun {
       try {
         SleepSeconds(std::min(0.5, args_.observe_s - recorder_.Now()));
         recorder_.PollNodes();
-        const json::value cluster = cluster_.Get("cluster");
+        const admin::Cluster cluster = cluster_.Summary();
         recorder_.FollowMoves();
         recorder_.Enter(CleansUpSplit(cluster) ? "split" : "calm");
       } catch (const BenchFailure&) {
@@ -74,7 +74,7 @@ class RebalanceRun {
     recorder_.Fill();
     AwaitIdle();
     if (original != nullptr || !args_.balancer_on()) PauseBalancer(original != nullptr);
-    run_.report["cluster_settings"] = cluster_.Get("settings");
+    run_.report["cluster_settings"] = cluster_.Settings().json;
     json::object before, after;
     const auto compare = [&](json::object& digests) {
       const auto step = [&] { digests = CompareReplicas(cluster_, run_); };
@@ -97,7 +97,7 @@ class RebalanceRun {
   }
 
   void PauseBalancer(bool control) {
-    if (args_.running && At(cluster_.Get("settings"), "rebalance") == "on") {
+    if (args_.running && cluster_.Settings().rebalance.on) {
       context_.err << "turning the balancer off until the benchmark ends; after a kill -9, run "
                       "`decree rebalance on`"
                    << std::endl;
@@ -156,7 +156,7 @@ class RebalanceRun {
     int polls = 0;
     const auto done = [&] {
       ++polls;
-      return !CleansUpSplit(cluster_.Get("cluster")) && IsBalanced(cluster_);
+      return !CleansUpSplit(cluster_.Summary()) && IsBalanced(cluster_);
     };
     BenchCluster::Await("the end of all splits and moves", done, /*poll_s=*/1);
     return polls > 1;
@@ -215,7 +215,7 @@ class RebalanceRun {
       // What the manual moves have left uneven must not count against the new node.
       if (phases_ > 0) recorder_.Enter("balance");
       cluster_.Set({{"rebalance", "on"}, {"threshold_percent", 1}});
-      cluster_.AwaitIdle({"moves"});
+      cluster_.AwaitIdle(BenchCluster::Planned::kNoMove);
       cluster_.Set({{"rebalance", "off"}});
     }
     const std::uint32_t at_once = args_.together ? args_.grow : 1;
@@ -241,7 +241,7 @@ class RebalanceRun {
       AwaitIdle();
       recorder_.Enter("calm");
     }
-    run_.report["filling"] = FillingJson(spreads, run_.moved, cluster_.Get("shards"), at_once);
+    run_.report["filling"] = FillingJson(spreads, run_.moved, cluster_.Shards(), at_once);
   }
 
   // Shows how much the throughput changes without a join.
@@ -260,8 +260,8 @@ class RebalanceRun {
   void DrainNode() {
     const DemoNode& node = cluster_.local()->nodes()[1];
     BeginPhase("drain", "node " + std::to_string(node.id));
-    cluster_.Call("POST", "nodes/" + std::to_string(node.id) + ":drain", {});
-    AwaitNode(node, [](const json::value& listed) { return At(listed, "state") == "drained"; });
+    cluster_.Call("POST", "nodes/" + std::to_string(node.id) + ":drain");
+    AwaitNode(node, [](const admin::Node& listed) { return listed.state == "drained"; });
     if (args_.balancer_on()) Settle();
   }
 
@@ -293,20 +293,15 @@ class RebalanceRun {
     }
   }
 
-  void AwaitNode(const DemoNode& node, const std::function<bool(const json::value&)>& done) {
-    const auto matches = [&](const json::value& one) {
-      return At(one, "id") == node.id && done(one);
-    };
-    BenchCluster::Await("the moves of node " + std::to_string(node.id), [&] {
-      return std::ranges::any_of(List(recorder_.PollNodes(), "nodes"), matches);
-    });
+  void AwaitNode(const DemoNode& node, const std::function<bool(const admin::Node&)>& done) {
+    const auto matches = [&](const admin::Node& one) { return one.id == node.id && done(one); };
+    BenchCluster::Await("the moves of node " + std::to_string(node.id),
+                        [&] { return std::ranges::any_of(recorder_.PollNodes().nodes, matches); });
   }
-  void AwaitIdle() { cluster_.AwaitIdle({}); }
-  std::uint32_t ShardCount() {
-    return cluster_.Get("cluster").at("shards").to_number<std::uint32_t>();
-  }
-  Result<json::object> NextMove(std::uint32_t number) {
-    return ChooseMove(cluster_.Get("shards"), recorder_.PollNodes(), number);
+  void AwaitIdle() { cluster_.AwaitIdle(); }
+  std::uint32_t ShardCount() { return static_cast<std::uint32_t>(cluster_.Summary().shards); }
+  Result<admin::MoveRequest> NextMove(std::uint32_t number) {
+    return ChooseMove(cluster_.Shards(), recorder_.PollNodes(), number);
   }
 
   Context& context_;

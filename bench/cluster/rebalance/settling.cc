@@ -23,25 +23,25 @@ double SecondsAfter(std::chrono::steady_clock::time_point start) {
 
 }  // namespace
 
-bool ExpectsSplit(const json::value& cluster) {
-  return std::ranges::any_of(List(cluster, "splits_pending"), [](const json::value& split) {
-    const std::string rule = Field(split, "rule");
-    return !At(split, "starts_in_s").is_null() || rule == "in_flight" || rule == "sweeping" ||
-           rule == "compacting" || rule == "unhealthy";
+bool ExpectsSplit(const admin::Cluster& cluster) {
+  return std::ranges::any_of(cluster.splits_pending, [](const admin::PendingSplit& split) {
+    const std::string& rule = split.rule;
+    return split.starts_in_s || rule == "in_flight" || rule == "sweeping" || rule == "compacting" ||
+           rule == "unhealthy";
   });
 }
 
-bool CleansUpSplit(const json::value& cluster) {
-  return Number(cluster, "shards_sweeping") + Number(cluster, "shards_compacting") > 0;
+bool CleansUpSplit(const admin::Cluster& cluster) {
+  return cluster.shards_sweeping + cluster.shards_compacting > 0;
 }
 
 bool IsBalanced(BenchCluster& cluster) {
   const auto idle = [&] {
-    const json::value state = cluster.Get("cluster");
+    const admin::Cluster state = cluster.Summary();
     return Healthy(state, 1) && !ExpectsSplit(state);
   };
   // A plan is costly, and leaves out the moves that have just begun.
-  return idle() && List(cluster.Call("POST", "plan", {}), "moves").empty() && idle();
+  return idle() && cluster.Plan().moves.empty() && idle();
 }
 
 void AwaitBalanced(BenchCluster& cluster, double poll_s, const std::function<double()>& hold_s) {
@@ -56,14 +56,14 @@ void AwaitBalanced(BenchCluster& cluster, double poll_s, const std::function<dou
 }
 
 void AwaitNewestFilled(BenchCluster& cluster, bool balancer_on,
-                       const std::function<json::value()>& poll_nodes) {
+                       const std::function<admin::Nodes()>& poll_nodes) {
   const std::uint32_t newest = cluster.local()->nodes().back().id;
-  const auto filled = [newest](const json::value& node) {
-    return At(node, "id") == newest && At(node, "replicas") != 0;
+  const auto filled = [newest](const admin::Node& node) {
+    return node.id == newest && node.replicas != 0;
   };
   const double poll_s = balancer_on ? 0.5 : 0.1;  // Polls use the nodes' CPU time.
   AwaitBalanced(cluster, poll_s, [&] {
-    if (std::ranges::none_of(List(poll_nodes(), "nodes"), filled)) return kEmptyNodeHoldS;
+    if (std::ranges::none_of(poll_nodes().nodes, filled)) return kEmptyNodeHoldS;
     return balancer_on ? kBalancedHoldS : 0;
   });
 }

@@ -5,19 +5,19 @@
 
 namespace decree::cli {
 
-// Of /v1/admin/cluster: a split is due, or waits only for something that passes by itself.
-bool ExpectsSplit(const json::value& cluster);
-// Of the same: shards still remove the keys that a split gave away.
-bool CleansUpSplit(const json::value& cluster);
+// A split is due, or waits only for something that passes by itself.
+bool ExpectsSplit(const admin::Cluster& cluster);
+// Shards still remove the keys that a split gave away.
+bool CleansUpSplit(const admin::Cluster& cluster);
 
 // No move or split is running, planned or pending.
 bool IsBalanced(BenchCluster& cluster);
 // Until that has held for the seconds that `hold_s` returns.
 void AwaitBalanced(BenchCluster& cluster, double poll_s, const std::function<double()>& hold_s);
-// Until the newest local node has its replicas. `poll_nodes` returns /v1/admin/nodes.
+// Until the newest local node has its replicas.
 // `balancer_on`: the balancer has its default settings, and follows the load.
 void AwaitNewestFilled(BenchCluster& cluster, bool balancer_on,
-                       const std::function<json::value()>& poll_nodes);
+                       const std::function<admin::Nodes()>& poll_nodes);
 // Until the local nodes have compacted what was filled in, but at most for a minute.
 void AwaitQuietNodes(BenchCluster& cluster);
 

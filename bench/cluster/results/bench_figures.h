@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "bench/cluster/load/interval.h"
+#include "bench/cluster/results/report_fields.h"
 #include "client/cli/output.h"
 
 namespace decree::cli {

@@ -6,6 +6,7 @@
 #include <fstream>
 #include <vector>
 
+#include "bench/cluster/results/report_fields.h"
 #include "kv/text/whole_text.h"
 
 namespace decree::cli {

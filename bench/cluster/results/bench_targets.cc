@@ -33,7 +33,7 @@ json::object Compare(const std::string& name, const std::string& label, const js
           {"wanted_text", count ? "0" : wanted},
           {"reached", reached},
           {"reached_text", reached.is_null() ? "-" : Digits(value, count ? 0 : 2)},
-          {"met", met},
+          {"met", noisy || reached.is_null() ? json::value() : json::value(met)},
           {"met_text", reached.is_null() ? "not measured" : verdict}};
 }
 
@@ -168,8 +168,10 @@ json::array RebalanceTargets(const json::value& report) {
   const std::string of = joins_first ? ", of the control run" : ", of before";
   add_worst("throughput while shards move" + of, "lowest throughput / calm", "throughput");
   // Keeping up with a fixed rate says nothing about the capacity that moves take.
-  if (json::value& text = targets.back().at("met_text"); !closed_loop && text == "yes")
-    text = "not judged at a fixed rate";
+  if (json::value& target = targets.back(); !closed_loop && target.at("met") == true) {
+    target.at("met") = nullptr;
+    target.at("met_text") = kFixedRate;
+  }
   add_worst("p99 while shards move" + of, "highest p99 / calm", "p99");
   targets.push_back(FailureTarget(At(report, "failed")));
   add_worst("median pause of a switch, ms", "highest median write pause, ms", "pause_ms");

@@ -8,6 +8,9 @@
 
 namespace decree::cli {
 
+// The `met_text` of a target that does not apply to the run. Its `met` is null.
+inline constexpr char kFixedRate[] = "not judged at a fixed rate";
+
 // The ratios `throughput`, `worst_second` and `p99` of a phase to the mean of the calm intervals
 // beside it, without their stalls. If the phase is too short, `not_judged` says so instead of
 // `throughput` and `p99`. If the calm intervals disagree on one of these, `noise` has the factor.

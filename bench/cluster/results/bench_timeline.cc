@@ -10,20 +10,21 @@ namespace {
 // Microseconds are enough, and there are thousands of figures.
 double ShortMs(std::int64_t ns) { return std::round(Ms(ns) * 1000) / 1000; }
 
-json::object DiskJson(const json::value& node, const json::value& disk, const json::value& shards) {
+json::object DiskJson(const admin::Node& node, const admin::Disk& disk,
+                      const admin::Shards& listed) {
   std::uint64_t replicas = 0, bytes = 0;
   double ops = 0;
-  for (const json::value& shard : List(shards, "shards")) {
-    for (const json::value& replica : List(shard, "replicas")) {
-      if (At(replica, "node") != At(node, "id") || At(replica, "disk") != At(disk, "id")) continue;
+  for (const admin::Shard& shard : listed.shards) {
+    for (const admin::Replica& replica : shard.replicas) {
+      if (replica.node != node.id || replica.disk != disk.id) continue;
       ++replicas;
-      bytes += static_cast<std::uint64_t>(Number(shard, "bytes"));
-      if (At(shard, "leader") == At(node, "id")) ops += Number(shard, "ops_per_s");
+      bytes += shard.bytes;
+      if (shard.leader == node.id) ops += shard.ops_per_s;
     }
   }
-  return {{"node", At(node, "id")},
-          {"disk", At(disk, "id")},
-          {"state", At(Field(disk, "state") == "ok" ? node : disk, "state")},
+  return {{"node", node.id},
+          {"disk", disk.id},
+          {"state", disk.state == "ok" ? node.state : disk.state},
           {"replicas", replicas},
           {"bytes", bytes},
           {"ops_per_s", ops}};
@@ -48,26 +49,22 @@ json::object SecondsJson(const std::vector<Interval>& seconds) {
           {"p999_ms", std::move(p999)}};
 }
 
-json::object MoveSpanJson(const json::value& move, double began_ms) {
-  const auto since = [&](const char* moment) { return (Number(move, moment) - began_ms) / 1000; };
-  return {{"shard", At(move, "shard")},
-          {"kind", At(move, "kind")},
-          {"from", At(move, "from")},
-          {"to", At(move, "to")},
-          {"done", Field(move, "stage") == "done"},
-          {"from_s", since("created")},
-          {"to_s", since("finished")},
-          {"bytes", At(move, "bytes_total")},
-          {"bytes_done", At(move, "bytes_done")},
-          {"switch_pause_ms", At(move, "switch_pause_ms")}};
+json::object MoveSpanJson(const admin::Move& move, double began_ms) {
+  const auto since = [began_ms](std::optional<std::uint64_t> moment) {
+    return (static_cast<double>(moment.value_or(0)) - began_ms) / 1000;
+  };
+  return {{"shard", ToJson(move.shard)},   {"kind", move.kind},
+          {"from", ToJson(move.from)},     {"to", ToJson(move.to)},
+          {"done", move.done()},           {"from_s", since(move.created)},
+          {"to_s", since(move.finished)},  {"bytes", move.bytes_total},
+          {"bytes_done", move.bytes_done}, {"switch_pause_ms", ToJson(move.switch_pause_ms)}};
 }
 
-json::array DisksJson(const json::value& nodes, const json::value& shards) {
+json::array DisksJson(const admin::Nodes& nodes, const admin::Shards& shards) {
   json::array disks;
-  for (const json::value& node : List(nodes, "nodes")) {
-    for (const json::value& disk : List(node, "disks")) {
-      disks.push_back(DiskJson(node, disk, shards));
-    }
+  for (const admin::Node& node : nodes.nodes) {
+    if (node.removed()) continue;
+    for (const admin::Disk& disk : node.disks) disks.push_back(DiskJson(node, disk, shards));
   }
   return disks;
 }

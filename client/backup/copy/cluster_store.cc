@@ -5,49 +5,40 @@
 #include <map>
 #include <utility>
 
-#include "client/bulk/admin_json.h"
+#include "client/bulk/admin_call.h"
 #include "client/bulk/start_operation.h"
 #include "kv/base/base64.h"
 #include "kv/base/check.h"
 #include "kv/base/frame.h"
 #include "kv/base/hex.h"
 #include "kv/base/interrupt.h"
+#include "kv/json/admin_store.h"
 #include "kv/routing/key_scan.h"
 
 namespace decree::bulk {
 namespace {
 
-std::uint64_t HexField(const boost::json::value& object, std::string_view name) {
-  return ParseHex64(TextField(object, name)).value_or(0);
-}
-
-Result<ClusterStore> ParseStore(const boost::json::value& answer) {
-  const boost::json::value* restore = FieldOf(answer, "restore");
-  const boost::json::value* schedule = FieldOf(answer, "schedule");
-  std::optional<std::string> settings = FromBase64(TextField(answer, "settings"));
-  const std::string state = restore != nullptr ? TextField(*restore, "state") : "";
-  const auto* const phase = std::ranges::find(kRestorePhaseNames, state);
-  if (restore == nullptr || schedule == nullptr || !settings || phase == kRestorePhaseNames.end()) {
+Result<ClusterStore> ParseStore(const admin::Store& store) {
+  std::optional<std::string> settings = FromBase64(store.settings);
+  const auto* const phase = std::ranges::find(kRestorePhaseNames, store.restore.state);
+  if (!settings || phase == kRestorePhaseNames.end()) {
     return Error(Errc::kCorruption, "the cluster's description of its store is malformed");
   }
-  const boost::json::value* automatic = FieldOf(*restore, "automatic");
+  const admin::BackupSchedule schedule = store.schedule.value_or(admin::BackupSchedule());
   return ClusterStore{
-      .metadata = {HexField(answer, "id"), NumberField<std::uint64_t>(answer, "generation"),
-                   *std::move(settings)},
+      .metadata = {ParseHex64(store.id).value_or(0), store.generation, *std::move(settings)},
       .restore = {static_cast<RestorePhase>(phase - kRestorePhaseNames.begin()),
-                  NumberField<std::uint64_t>(*restore, "attempt"), TextField(*restore, "backup"),
-                  automatic != nullptr && *automatic == true},
-      .schedule = {TextField(*schedule, "location"),
-                   std::chrono::milliseconds(NumberField<std::int64_t>(*schedule, "every_ms")),
-                   NumberField<std::uint64_t>(*schedule, "time"), HexField(*schedule, "content")}};
+                  store.restore.attempt, store.restore.backup, store.restore.automatic},
+      .schedule = {schedule.location, std::chrono::milliseconds(schedule.every_ms), schedule.time,
+                   ParseHex64(schedule.content).value_or(0)}};
 }
 
 }  // namespace
 
 Result<ClusterStore> ReadClusterStore(const Client& db, std::chrono::milliseconds timeout) {
-  auto answer = CallAdmin(db, "GET", "tokens:export", nullptr, timeout);
+  auto answer = CallAdmin<admin::Store>(db, "GET", "tokens:export", nullptr, timeout);
   const bool is_admin = answer || answer.error() != Errc::kUnauthorized;
-  if (!is_admin) answer = CallAdmin(db, "GET", "store", nullptr, timeout);
+  if (!is_admin) answer = CallAdmin<admin::Store>(db, "GET", "store", nullptr, timeout);
   if (!answer && answer.error() == Errc::kNotFound) return ClusterStore();
   if (!answer) return answer.error();
   Result<ClusterStore> store = ParseStore(*answer);

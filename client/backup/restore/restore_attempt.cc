@@ -6,12 +6,13 @@
 #include <utility>
 
 #include "client/backup/restore/skip_versions.h"
-#include "client/bulk/admin_json.h"
+#include "client/bulk/admin_call.h"
 #include "client/bulk/cluster_time.h"
 #include "decree/client_backend.h"
 #include "kv/base/base64.h"
 #include "kv/base/check.h"
 #include "kv/base/hex.h"
+#include "kv/json/admin_store.h"
 #include "kv/routing/operation.h"
 
 namespace decree::bulk {
@@ -89,7 +90,7 @@ Result<RestoreReport> AttemptRestore(RestoreRequest request, const AttemptOption
   Client db(backend, request.timeout);
   std::uint64_t attempt = 0;
   request.before_first_write = [&]() -> Status {
-    const auto begun = CallAdmin(
+    const auto begun = CallAdmin<admin::StoreChange>(
         db, "POST", "store:begin-restore",
         {{"after", options.seen.attempt}, {"backup", backup.id}, {"automatic", options.automatic}},
         request.timeout);
@@ -97,7 +98,7 @@ Result<RestoreReport> AttemptRestore(RestoreRequest request, const AttemptOption
       return Error(Errc::kPreconditionFailed, "cannot restore: " + begun.error().detail());
     }
     if (!begun) return begun.error();
-    attempt = NumberField<std::uint64_t>(*begun, "attempt");
+    attempt = begun->attempt;
     backend->SetAttempt(attempt);
     // A client may have written just before the nodes refused it. Its store is then left as it is.
     Status empty = CheckRestoreTarget(request, db);

@@ -5,10 +5,11 @@
 #include <thread>
 
 #include "client/backup/copy/cluster_store.h"
-#include "client/bulk/admin_json.h"
+#include "client/bulk/admin_call.h"
 #include "client/bulk/backup_threads.h"
 #include "kv/base/bug.h"
 #include "kv/base/interrupt.h"
+#include "kv/json/admin_store.h"
 
 namespace decree::bulk {
 namespace {
@@ -32,13 +33,12 @@ struct StopEffect {
 // at least the last one to ask learns that the quorum ends.
 Result<StopEffect> AskEffectOfStop(const BackupHost& host) {
   if (!host.HasPeers()) return StopEffect();
-  const auto verdict = CallAdmin(host.NewClient(), "GET",
-                                 "nodes:check-stop?nodes=" + std::to_string(host.node().value),
-                                 nullptr, kCheckStopTimeout);
+  const auto verdict = CallAdmin<admin::StopCheck>(
+      host.NewClient(), "GET", "nodes:check-stop?nodes=" + std::to_string(host.node().value),
+      nullptr, kCheckStopTimeout);
   if (!verdict) return verdict.error();
-  const boost::json::array groups = ArrayField(*verdict, "groups");
-  const auto is_placement = [](const boost::json::value& group) { return group == "placement"; };
-  return StopEffect{!groups.empty(), std::ranges::any_of(groups, is_placement)};
+  return StopEffect{!verdict->groups.empty(),
+                    std::ranges::contains(verdict->groups, kPlacementShard)};
 }
 
 bool IsSaved(const BackupHost& host) { return host.store().shutdown == ShutdownPhase::kSaved; }
@@ -86,8 +86,10 @@ Status SaveIfUnsaved(BackupHost& host, const ScheduleOptions& options, BackupSch
 }
 
 // Each call returns once all live nodes know the shutdown's phase.
-Result<boost::json::value> ChangeShutdown(const BackupHost& host, const boost::json::object& body) {
-  return CallAdmin(host.NewClient(), "POST", "store:shutdown", body, kShutdownTimeout);
+Result<Parsed<admin::Shutdown>> ChangeShutdown(const BackupHost& host,
+                                               const boost::json::object& body) {
+  return CallAdmin<admin::Shutdown>(host.NewClient(), "POST", "store:shutdown", body,
+                                    kShutdownTimeout);
 }
 
 Status ShutDownAndSave(BackupHost& host, const ScheduleOptions& options, BackupSchedule& schedule) {
@@ -103,12 +105,11 @@ Status ShutDownAndSave(BackupHost& host, const ScheduleOptions& options, BackupS
     if (below_level_8) return SaveIfUnsaved(host, options, schedule);
     return IsSaved(host) ? Status() : begun.error();
   }
-  if (TextField(*begun, "shutdown") == "saved") return {};
+  if (begun->shutdown == "saved") return {};
   Status saved = SaveIfUnsaved(host, options, schedule);
   if (!saved && !IsSaved(host)) return saved;
   // Without this record, later stops only report a failure that they could have spared.
-  const auto recorded =
-      ChangeShutdown(host, {{"saved", NumberField<std::uint64_t>(*begun, "number")}});
+  const auto recorded = ChangeShutdown(host, {{"saved", begun->number}});
   return !recorded && recorded.error() == Errc::kConflict ? recorded.error() : Status();
 }
 

@@ -13,14 +13,11 @@ constexpr auto kInterruptPollInterval = std::chrono::milliseconds(50);
 
 }  // namespace
 
-Result<json::value> PollAdminOnce(Context& context, const char* method, const std::string& target) {
-  const auto reply = context.db().Admin(method, target, {}, context.timeout());
-  if (!reply) return reply.error();
-  boost::system::error_code malformed;
-  json::value body = json::parse(reply->body, malformed);
-  if (!malformed && reply->status < 400) return body;
+Result<AdminReply> RequestOnce(Context& context, const char* method, const std::string& target) {
+  auto reply = context.db().Admin(method, target, {}, context.timeout());
+  if (!reply || reply->status < 400) return reply;
   const Errc code = reply->status >= 503 || reply->status == 429 ? Errc::kUnavailable : Errc::kIo;
-  return Error(code, malformed ? Excerpt(reply->body) : Field(body, "detail"));
+  return Error(code, bulk::ProblemOf(*reply).detail);
 }
 
 bool IsTemporary(const Error& error) {
@@ -28,10 +25,10 @@ bool IsTemporary(const Error& error) {
 }
 
 // Moves include those of the placement group, so its leader may change during the wait.
-Result<json::value> PollAdmin(Context& context, const std::string& target) {
+Result<AdminReply> RequestUntilAnswered(Context& context, const std::string& target) {
   const auto deadline = PollClock::now() + context.patience();
   while (!Interrupted()) {
-    auto answer = PollAdminOnce(context, "GET", target);
+    auto answer = RequestOnce(context, "GET", target);
     if (answer || !IsTemporary(answer.error())) return answer;
     if (PollClock::now() >= deadline) return Error(Errc::kUnavailable, answer.error().detail());
     std::this_thread::sleep_for(kInterruptPollInterval);

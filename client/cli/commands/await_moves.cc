@@ -26,15 +26,13 @@ class MoveProgressPrinter {
 
   void Show(const RemainingMoves& remaining) {
     progress_.Observe(remaining, std::chrono::duration<double>(PollClock::now() - began_).count());
-    const json::object figures = progress_.Json();
-    const std::string step = Field(figures, "percent") + " " + Field(figures, "moves_left") + " " +
-                             Field(figures, "moves_paused") +
-                             (figures.at("eta_s").is_null() ? "?" : "");
+    const std::string step = CellText(progress_.Percent()) + " " + CellText(remaining.moves) + " " +
+                             CellText(remaining.paused) + (progress_.EtaSeconds() ? "" : "?");
     if (redraws_) {
       out_ << "\r\x1b[K" << label_ << ' ' << progress_.Line() << std::flush;
       line_open_ = true;
     } else if (std::exchange(printed_step_, step) != step) {
-      out_ << (json_ ? JsonText(figures) : label_ + ' ' + progress_.Line()) << std::endl;
+      out_ << (json_ ? JsonText(progress_.Json()) : label_ + ' ' + progress_.Line()) << std::endl;
     }
   }
   void Interject(std::ostream& to, const std::string& lines) {
@@ -56,22 +54,20 @@ class MoveProgressPrinter {
   bool line_open_ = false;
 };
 
-Status PollDrain(Context& context, const std::string& id, std::optional<std::uint32_t> disk,
+Status PollDrain(Context& context, std::uint32_t id, std::optional<std::uint32_t> disk,
                  const std::string& name) {
   MoveProgressPrinter printer(context.err, context.err_is_terminal, false, "drain");
   StallReporter stalls(context.db(), id);
   for (;;) {
     const auto began = PollClock::now();
-    const auto moves = PollAdmin(context, kActiveMovesTarget);
+    const auto moves = PollAdmin<admin::Moves>(context, kActiveMovesTarget);
     if (!moves) return moves.error();
-    const auto nodes = PollAdmin(context, "/v1/admin/nodes");
+    const auto nodes = PollAdmin<admin::Nodes>(context, "/v1/admin/nodes");
     if (!nodes) return nodes.error();
-    const json::array& list = List(*nodes, "nodes");
-    const auto is_wanted = [&id](const json::value& node) { return Field(node, "id") == id; };
-    const auto* const node = std::find_if(list.begin(), list.end(), is_wanted);
-    if (node == list.end()) return Error(Errc::kNotFound, "node " + id + " does not exist");
-    const json::value* part = disk ? List(*node, "disks").if_contains(*disk) : nullptr;
-    const std::string state = Field(part != nullptr ? *part : *node, "state");
+    const auto node = std::ranges::find(nodes->nodes, id, &admin::Node::id);
+    if (node == nodes->nodes.end()) return Error(Errc::kNotFound, name + " does not exist");
+    const admin::Disk* part = disk && *disk < node->disks.size() ? &node->disks[*disk] : nullptr;
+    const std::string& state = part != nullptr ? part->state : node->state;
     if (state == "up" || state == "ok" || state == "failed")
       return Error(Errc::kConflict, "the drain of " + name + " was cancelled");
     const RemainingMoves remaining = RemainingOnNode(*moves, *node, part);
@@ -83,34 +79,33 @@ Status PollDrain(Context& context, const std::string& id, std::optional<std::uin
 }
 
 // The map names a new voter only once that has started its epoch and needs the old one no more.
-bool DependsOnNode(const json::value& shard, const std::string& id) {
-  const auto votes_elsewhere = [&id](const json::value& replica) {
-    return Field(replica, "role") == "voter" && Field(replica, "node") != id;
+bool DependsOnNode(const admin::Shard& shard, std::uint32_t id) {
+  const auto votes_elsewhere = [id](const admin::Replica& replica) {
+    return replica.votes() && replica.node != id;
   };
-  return Field(shard, "leader") == id ||
-         std::ranges::none_of(List(shard, "replicas"), votes_elsewhere);
+  return shard.leader == id || std::ranges::none_of(shard.replicas, votes_elsewhere);
 }
 
-Status PollMaintenance(Context& context, const std::string& id) {
-  const auto depends = [&id](const json::value& shard) { return DependsOnNode(shard, id); };
-  const auto is_maintained = [&id](const json::value& node) {
-    return Field(node, "id") == id && Number(node, "maintained_until") > 0;
+Status PollMaintenance(Context& context, std::uint32_t id) {
+  const auto depends = [id](const admin::Shard& shard) { return DependsOnNode(shard, id); };
+  const auto is_maintained = [id](const admin::Node& node) {
+    return node.id == id && node.maintained_until;
   };
   StallReporter stalls(context.db(), id);
   for (;;) {
     const auto began = PollClock::now();
-    const auto shards = PollAdmin(context, "/v1/admin/shards");
+    const auto shards = PollAdmin<admin::Shards>(context, "/v1/admin/shards");
     if (!shards) return shards.error();
-    const auto placement = PollAdmin(context, "/v1/admin/shards/placement");
+    const auto placement = PollAdmin<admin::Shard>(context, "/v1/admin/shards/placement");
     if (!placement) return placement.error();
-    const auto left = std::ranges::count_if(List(*shards, "shards"), depends);
+    const auto left = std::ranges::count_if(shards->shards, depends);
     if (left == 0 && !depends(*placement)) return {};
     context.err << stalls.Observe(static_cast<double>(left)) << std::flush;
-    const auto nodes = PollAdmin(context, "/v1/admin/nodes");
+    const auto nodes = PollAdmin<admin::Nodes>(context, "/v1/admin/nodes");
     if (!nodes) return nodes.error();
-    if (std::ranges::none_of(List(*nodes, "nodes"), is_maintained)) {
+    if (std::ranges::none_of(nodes->nodes, is_maintained)) {
       return Error(Errc::kConflict,
-                   "the maintenance of node " + id + " ended while it still led shards");
+                   "the maintenance of node " + CellText(id) + " ended while it still led shards");
     }
     PauseAfterPoll(began);
   }
@@ -125,28 +120,28 @@ Status PollRebalance(Context& context) {
   bool was_idle = false;
   while (context.out) {
     const auto began = PollClock::now();
-    const auto moves = PollAdmin(context, kActiveMovesTarget);
+    const auto moves = PollAdmin<admin::Moves>(context, kActiveMovesTarget);
     if (!moves) return moves.error();
-    Result<json::value> plan = json::value();
-    if (may_plan) plan = PollAdminOnce(context, "POST", "/v1/admin/plan");
+    Result<Parsed<admin::Plan>> plan = Parsed<admin::Plan>();
+    if (may_plan) plan = PollAdminOnce<admin::Plan>(context, "POST", "/v1/admin/plan");
     if (!plan && !IsTemporary(plan.error())) may_plan = false;  // such as with the role read
     if (!plan && !std::exchange(noted, true)) {
       printer.EndLine();
       context.err << "note: counting only active moves while the plan is unavailable: "
                   << Printable(plan.error().detail()) << '\n';
     }
-    const RemainingMoves remaining = RemainingInCluster(*moves, plan ? *plan : json::value());
+    const RemainingMoves remaining = RemainingInCluster(*moves, plan ? &*plan : nullptr);
     if (remaining.moves > 0) {
       printer.Show(remaining);
       printer.Interject(context.err, stalls.Observe(remaining.moves));
     }
     // A move that starts between the two requests is in neither answer, so one idle poll is not
     // enough.
-    const auto is_coming = [](const json::value& split) {
-      return !At(split, "starts_in_s").is_null();
+    const auto is_coming = [](const admin::PendingSplit& split) {
+      return split.starts_in_s.has_value();
     };
-    const bool idle = plan && remaining.moves == 0 &&
-                      std::ranges::none_of(List(*plan, "splits_pending"), is_coming);
+    const bool idle =
+        plan && remaining.moves == 0 && std::ranges::none_of(plan->splits_pending, is_coming);
     if (std::exchange(was_idle, idle) && idle) break;
     PauseAfterPoll(began);
   }
@@ -162,7 +157,7 @@ int AwaitDrain(Context& context, std::uint32_t node, std::optional<std::uint32_t
   const std::string name = (disk ? "disk " + std::to_string(*disk) + " of node " : "node ") + id;
   const std::string undo =
       disk ? "disk undrain " + id + " " + std::to_string(*disk) : "node undrain " + id;
-  const Status drained = PollDrain(context, id, disk, name);
+  const Status drained = PollDrain(context, node, disk, name);
   if (!drained && Interrupted()) {
     return context.FailWith(kExitInterrupted, "interrupted; the drain continues",
                             "to cancel it, run `decree " + undo + "`");
@@ -175,7 +170,7 @@ int AwaitDrain(Context& context, std::uint32_t node, std::optional<std::uint32_t
 int AwaitMaintenance(Context& context, std::uint32_t node) {
   const InterruptGuard guard(InterruptGuard::End::kSoon);
   const std::string id = std::to_string(node);
-  const Status relieved = PollMaintenance(context, id);
+  const Status relieved = PollMaintenance(context, node);
   if (!relieved) return Interrupted() ? kExitInterrupted : context.Fail(relieved.error());
   if (!context.json_wanted()) context.out << "node " << id << " leads no shard\n";
   return kExitOk;
@@ -189,10 +184,10 @@ int AwaitRebalance(Context& context) {
 }
 
 void ShowRebalanceProgress(Context& context) {
-  const auto moves = PollAdminOnce(context, "GET", kActiveMovesTarget);
+  const auto moves = PollAdminOnce<admin::Moves>(context, "GET", kActiveMovesTarget);
   if (!moves) return context.Note("cannot read the active moves: " + moves.error().detail());
-  const auto plan = PollAdminOnce(context, "POST", "/v1/admin/plan");
-  const RemainingMoves remaining = RemainingInCluster(*moves, plan ? *plan : json::value());
+  const auto plan = PollAdminOnce<admin::Plan>(context, "POST", "/v1/admin/plan");
+  const RemainingMoves remaining = RemainingInCluster(*moves, plan ? &*plan : nullptr);
   if (remaining.moves == 0) {
     context.out << (plan ? "\nNo moves are active or about to start.\n"
                          : "\nNo moves are active.\n");

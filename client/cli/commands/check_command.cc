@@ -96,18 +96,17 @@ class CheckProblems {
 // A parent that splits before its turn is compared without the rows of its child.
 std::vector<std::string> UnlistedShards(Context& context, Progress& progress,
                                         const std::vector<std::string>& listed) {
-  const auto reply = context.db().Admin("GET", "/v1/admin/shards", {}, context.patience());
-  boost::system::error_code bad;
-  const json::value answer = reply ? json::parse(reply->body, bad) : json::value();
-  if (!reply || reply->status >= 400 || bad) {
+  const auto answer =
+      bulk::CallAdmin<admin::Shards>(context.db(), "GET", "shards", nullptr, context.patience());
+  if (!answer) {
     progress.EndLine();
     context.err << "warning: could not look for shards that split during the check\n";
     return {};
   }
   const std::set<std::string> known(listed.begin(), listed.end());
   std::vector<std::string> unlisted;
-  for (const json::value& shard : List(answer, "shards")) {
-    if (!known.contains(Field(shard, "id"))) unlisted.push_back(Field(shard, "id"));
+  for (const admin::Shard& shard : answer->shards) {
+    if (!known.contains(CellText(shard.id))) unlisted.push_back(CellText(shard.id));
   }
   return unlisted;
 }
@@ -136,7 +135,7 @@ int CheckAll(Context& context, std::vector<std::string> shards) {
       problems.Print(context);
       return Interrupted() ? kExitInterrupted : context.Fail(check.error());
     }
-    answers.push_back(check->answer);
+    answers.push_back(check->answer.json);
     CheckCounts& counts = shard == "placement" ? of_placement : of_shards;
     ++counts.total;
     if (!check->equal) ++(check->different ? counts.different : counts.unchecked);

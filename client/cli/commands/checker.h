@@ -8,6 +8,7 @@
 
 #include "client/cli/output.h"
 #include "decree/client.h"
+#include "kv/json/admin_store.h"
 
 namespace decree::cli {
 
@@ -21,7 +22,7 @@ struct ShardCheck {
   std::string mismatch;              // which replicas disagree with their key count; empty: none
   std::string advice;                // how to recover from that
   bool uncounted = false;            // a replica gave its digest, but no key count
-  json::value answer;
+  Parsed<admin::Check> answer;       // with a status from 400 up, only its JSON
 };
 
 // `timeout` is that of one request, which is repeated while the replicas make progress.

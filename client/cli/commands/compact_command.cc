@@ -17,59 +17,53 @@ constexpr auto kCompactPollInterval = std::chrono::milliseconds(100);
 constexpr int kMaxCompactRestarts = 3;
 constexpr std::uint32_t kHttpNotFound = 404;
 
-std::string CountOfReplicas(double count) {
-  return FormatCount(count) + (count == 1 ? " replica" : " replicas");
+using Compaction = Parsed<admin::Compaction>;
+
+std::string CountOfReplicas(std::uint64_t count) {
+  return FormatCount(static_cast<double>(count)) + (count == 1 ? " replica" : " replicas");
 }
 
-std::string CompactionSizes(const json::value& compaction) {
-  return FormatBytes(Number(compaction, "bytes_before")) + " before, " +
-         FormatBytes(Number(compaction, "bytes_after")) + " after";
-}
-
-int PrintCompaction(Context& context, const json::value& compaction) {
-  const json::array& problems = List(compaction, "problems");
-  for (const json::value& problem : problems) {
-    const auto replicas = static_cast<double>(List(problem, "shards").size());
-    context.err << "error: " << CountOfReplicas(replicas) << " on node " << Field(problem, "node")
-                << ' ' << Field(problem, "state") << ": " << Printable(Field(problem, "detail"))
+int PrintCompaction(Context& context, const Compaction& compaction) {
+  for (const admin::CompactionProblem& problem : compaction.problems) {
+    context.err << "error: " << CountOfReplicas(problem.shards.size()) << " on node "
+                << problem.node << ' ' << problem.state << ": " << Printable(problem.detail)
                 << '\n';
   }
   if (context.json_wanted()) {
-    context.out << JsonText(compaction) << '\n';
+    context.out << JsonText(compaction.json) << '\n';
   } else {
-    const double reclaimed = Number(compaction, "bytes_before") - Number(compaction, "bytes_after");
-    context.out << "compacted " << FormatCount(Number(compaction, "replicas_done")) << " of "
-                << CountOfReplicas(Number(compaction, "replicas_total")) << ": "
-                << CompactionSizes(compaction) << ", " << FormatBytes(std::max(reclaimed, 0.0))
-                << " reclaimed\n";
+    const auto before = static_cast<double>(compaction.bytes_before);
+    const auto after = static_cast<double>(compaction.bytes_after);
+    context.out << "compacted " << FormatCount(static_cast<double>(compaction.replicas_done))
+                << " of " << CountOfReplicas(compaction.replicas_total) << ": "
+                << FormatBytes(before) << " before, " << FormatBytes(after) << " after, "
+                << FormatBytes(std::max(before - after, 0.0)) << " reclaimed\n";
   }
-  return problems.empty() ? kExitOk : kExitError;
+  return compaction.problems.empty() ? kExitOk : kExitError;
 }
 
 // Polls until `compaction` has finished. False: the cluster no longer knows it.
-Result<bool> AwaitCompaction(Context& context, json::value& compaction) {
-  const std::string target = "/v1/admin/compact/" + Field(compaction, "id");
+Result<bool> AwaitCompaction(Context& context, Compaction& compaction) {
+  const std::string target = "/v1/admin/compact/" + CellText(compaction.id);
   constexpr std::uint64_t kSteps = 1000;  // the number of replicas grows if another request joins
   Progress progress(context.err, context.err_is_terminal, "compact", kSteps);
-  while (Field(compaction, "state") == "running") {
-    const double ended = Number(compaction, "replicas_done") +
-                         Number(compaction, "replicas_skipped") +
-                         Number(compaction, "replicas_failed");
-    const double total = std::max(Number(compaction, "replicas_total"), 1.0);
-    progress.Update(static_cast<std::uint64_t>(ended / total * kSteps),
-                    FormatCount(ended) + " of " + CountOfReplicas(total));
+  while (compaction.state == "running") {
+    const std::uint64_t ended =
+        compaction.replicas_done + compaction.replicas_skipped + compaction.replicas_failed;
+    const std::uint64_t total = std::max<std::uint64_t>(compaction.replicas_total, 1);
+    progress.Update(ended * kSteps / total,
+                    FormatCount(static_cast<double>(ended)) + " of " + CountOfReplicas(total));
     std::this_thread::sleep_for(kCompactPollInterval);
     if (Interrupted()) return GivenUp();
     const auto reply = context.db().Admin("GET", target, {}, context.patience());
     if (!reply) return reply.error();
     if (reply->status == kHttpNotFound) return false;
-    boost::system::error_code malformed;
-    compaction = json::parse(reply->body, malformed);
-    if (malformed || reply->status >= 400) {
+    auto next = bulk::ParseAnswer<admin::Compaction>(reply);
+    if (!next) {
       return Error(Errc::kUnavailable,
-                   "cannot read the progress of the compaction: " +
-                       (malformed ? Excerpt(reply->body) : Field(compaction, "detail")));
+                   "cannot read the progress of the compaction: " + next.error().detail());
     }
+    compaction = *std::move(next);
   }
   if (context.err_is_terminal) progress.Finish(kSteps);
   return true;
@@ -83,27 +77,19 @@ int RunCompact(Context& context, const std::string& shard) {
     if (restarts > 0) context.err << "the placement leader changed; compacting again\n";
     const auto reply = context.db().Admin("POST", "/v1/admin/compact", json::serialize(request),
                                           context.patience());
-    if (!reply) return context.Fail(reply.error());
-    boost::system::error_code malformed;
-    json::value compaction = json::parse(reply->body, malformed);
-    if (malformed) {
-      return context.FailWith(kExitError,
-                              "the response is not valid JSON: " + Excerpt(reply->body));
-    }
-    if (reply->status >= 400) {
-      return context.FailWith(ExitOfStatus(reply->status),
-                              Field(compaction, "code") + ": " + Field(compaction, "detail"));
-    }
-    const Result<bool> finished = AwaitCompaction(context, compaction);
+    int exit = kExitOk;
+    std::optional<Compaction> compaction = context.AdminAnswer<admin::Compaction>(reply, &exit);
+    if (!compaction) return exit;
+    const Result<bool> finished = AwaitCompaction(context, *compaction);
     if (Interrupted()) {
       return context.FailWith(kExitInterrupted, "interrupted; the compaction continues",
                               "run the command again to follow its progress");
     }
     if (!finished) return context.Fail(finished.error());
     if (!*finished) continue;
-    const json::array snapshots = SnapshotsWithOldData(context, shard);
-    AddSnapshots(compaction, snapshots);
-    const int exit = PrintCompaction(context, compaction);
+    const SnapshotList snapshots = SnapshotsWithOldData(context, shard);
+    AddSnapshots(compaction->json, snapshots);
+    exit = PrintCompaction(context, *compaction);
     WarnOfSnapshots(context, snapshots,
                     "the space of deleted and overwritten data is still needed by");
     return exit;

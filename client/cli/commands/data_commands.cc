@@ -82,7 +82,7 @@ int PrintKeyCount(Context& context, const char* name, const Result<std::uint64_t
 
 std::string FormatExpiry(std::optional<std::chrono::system_clock::time_point> expiry) {
   if (!expiry) return "-";
-  return FormatMoment(json::value(expiry->time_since_epoch() / std::chrono::milliseconds(1)));
+  return FormatMoment(expiry->time_since_epoch() / std::chrono::milliseconds(1));
 }
 
 // A pipe gets the exact bytes. A terminal gets escapes and a final newline.

@@ -37,16 +37,16 @@ class Bundle {
     // Some file systems have no permissions to set.
     fs::permissions(folder_, fs::perms::owner_all, failed);
     Write("about.txt", About());
-    json::value nodes;
+    std::optional<admin::Nodes> listed;
     for (const auto& [name, target] : kFacts) {
       const auto reply = context_.db().Admin("GET", target);
-      const bool told = Take(name, reply);
-      if (told && std::string_view(name) == "nodes.json") nodes = json::parse(reply->body);
+      if (!Take(name, reply) || std::string_view(name) != "nodes.json") continue;
+      if (const auto nodes = ParseJson<admin::Nodes>(reply->body)) listed = *nodes;
     }
-    for (const json::value& node : List(nodes, "nodes")) {
-      if (Field(node, "state") != "removed") AskNode(Field(node, "id"));
+    for (const admin::Node& node : listed.value_or(admin::Nodes()).nodes) {
+      if (!node.removed()) AskNode(CellText(node.id));
     }
-    if (nodes.is_null()) AskNodesOfTheMap();
+    if (!listed) AskNodesOfTheMap();
     if (!missing_.empty()) Write("missing.txt", missing_);
     return written_ ? Status() : Error(Errc::kIo, "cannot write to " + folder_.string());
   }
@@ -79,15 +79,15 @@ class Bundle {
   void AskNode(const std::string& id) {
     const std::string begin = "node-" + id + '-';
     const auto reply = context_.db().Admin("GET", "/v1/admin/nodes/" + id + ":inspect");
-    if (!reply || reply->status != 200) return Miss(begin + "*", reply);
-    const json::value told = json::parse(reply->body);
+    const auto told = bulk::ParseAnswer<admin::NodeItself>(reply);
+    if (!told) return Miss(begin + "*", reply);
     Write(begin + "state.txt",
-          "version = " + Field(told, "version") + "\nready = " + Field(told, "ready") + '\n');
-    Write(begin + "settings.toml", Field(told, "settings"));
-    Write(begin + "metrics.txt", Field(told, "metrics"));
+          "version = " + told->version + "\nready = " + (told->ready ? "true\n" : "false\n"));
+    Write(begin + "settings.toml", told->settings);
+    Write(begin + "metrics.txt", told->metrics);
     std::string log;
-    for (const json::value& line : List(told, "log")) {
-      log += Field(line, "time") + ' ' + Field(line, "level") + ' ' + Field(line, "line") + '\n';
+    for (const admin::LogLine& line : told->log) {
+      log += CellText(line.time) + ' ' + line.level + ' ' + line.line + '\n';
     }
     Write(begin + "log.txt", log);
     ++answers_;

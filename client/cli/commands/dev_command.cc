@@ -81,9 +81,9 @@ void ReportStalledReplication(Context& context, const Nodes& nodes) {
   StallReporter stalls(db);
   while (!Interrupted()) {
     const auto began = PollClock::now();
-    const Result<json::value> cluster = GetJson(db, "/v1/admin/cluster");
+    const auto cluster = bulk::CallAdmin<admin::Cluster>(db, "GET", "cluster");
     if (cluster && Healthy(*cluster, nodes.size())) return;
-    context.err << stalls.Observe(cluster ? Number(*cluster, "shards_healthy") : 0) << std::flush;
+    context.err << stalls.Observe(cluster ? cluster->shards_healthy : 0) << std::flush;
     PauseAfterPoll(began);
   }
 }

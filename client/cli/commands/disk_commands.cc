@@ -24,23 +24,21 @@ bool IsSameDirectory(const std::filesystem::path& a, const std::filesystem::path
 // A directory that was emptied is a new disk with the path of the old one.
 std::optional<std::uint32_t> ResolveDisk(Context& context, const std::string& node,
                                          const std::string& name, int* exit) {
-  const auto nodes = context.AdminGet("/v1/admin/nodes", exit);
+  const auto nodes = context.AdminGet<admin::Nodes>("/v1/admin/nodes", exit);
   if (!nodes) return std::nullopt;
   std::string known;
-  std::vector<const json::value*> matches;
-  for (const json::value& candidate : List(*nodes, "nodes")) {
-    if (Field(candidate, "id") != node) continue;
-    for (const json::value& disk : List(candidate, "disks")) {
-      known += (known.empty() ? "" : ", ") + Field(disk, "id") + ":" + Field(disk, "path") + " (" +
-               Field(disk, "state") + ")";
-      if (Field(disk, "id") == name || IsSameDirectory(Field(disk, "path"), name))
-        matches.push_back(&disk);
+  std::vector<const admin::Disk*> matches;
+  for (const admin::Node& candidate : nodes->nodes) {
+    if (CellText(candidate.id) != node) continue;
+    for (const admin::Disk& disk : candidate.disks) {
+      known += (known.empty() ? "" : ", ") + CellText(disk.id) + ":" + CellText(disk.path) + " (" +
+               disk.state + ")";
+      if (CellText(disk.id) == name || IsSameDirectory(disk.path, name)) matches.push_back(&disk);
     }
   }
   if (matches.size() > 1)
-    std::erase_if(matches,
-                  [](const json::value* disk) { return Field(*disk, "state") == "removed"; });
-  if (matches.size() == 1) return static_cast<std::uint32_t>(Number(*matches[0], "id"));
+    std::erase_if(matches, [](const admin::Disk* disk) { return disk->state == "removed"; });
+  if (matches.size() == 1) return matches[0]->id;
   if (known.empty()) {
     *exit = context.FailWith(kExitNotFound, "node " + node + " does not exist",
                              "see `decree node list`");

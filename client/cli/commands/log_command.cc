@@ -4,6 +4,7 @@
 
 #include "client/cli/context.h"
 #include "client/cli/interrupt.h"
+#include "kv/json/admin_moves.h"
 
 namespace decree::cli {
 namespace {
@@ -22,15 +23,15 @@ class LogReader {
   LogReader(Context& context, const LogArgs& args) : context_(context), args_(args) {}
 
   // The next decrees; false: an error that was reported. `*more`: the page was full.
-  bool NextPage(json::array& found, bool* more, int* exit) {
-    const auto answer = context_.AdminGet(
+  bool NextPage(std::vector<admin::Decree>& found, bool* more, int* exit) {
+    const auto answer = context_.AdminGet<admin::Decrees>(
         "/v1/admin/decrees?from=" + std::to_string(from_) + "&limit=" + std::to_string(kPage),
         exit);
     if (!answer) return false;
-    const json::array& decrees = List(*answer, "decrees");
-    for (const json::value& decree : decrees) {
-      from_ = std::max(from_, static_cast<std::uint64_t>(Number(decree, "slot")) + 1);
-      if (args_.shard.empty() || Field(decree, "shard") == args_.shard) found.push_back(decree);
+    const std::vector<admin::Decree>& decrees = answer->decrees;
+    for (const admin::Decree& decree : decrees) {
+      from_ = std::max(from_, decree.slot + 1);
+      if (args_.shard.empty() || CellText(decree.shard) == args_.shard) found.push_back(decree);
     }
     *more = decrees.size() >= kPage;
     return true;
@@ -42,37 +43,38 @@ class LogReader {
   std::uint64_t from_ = 0;
 };
 
-Table TableOf(const json::array& decrees, Format format) {
+Table TableOf(const std::vector<admin::Decree>& decrees, Format format) {
   Table table{{"SLOT", "TIME", "KIND", "SHARD", "MOVE", "BY", "OUTCOME", "REASON"}, {}};
   table.if_empty = "No decrees were found.";
-  for (const json::value& decree : decrees) {
-    table.rows.push_back({Field(decree, "slot"), FormatMoment(At(decree, "time")),
-                          Field(decree, "kind"), Field(decree, "shard"), Field(decree, "move"),
-                          Field(decree, "proposer"), DisplayField(decree, "outcome", format),
-                          DisplayField(decree, "reason", format)});
+  for (const admin::Decree& decree : decrees) {
+    table.rows.push_back({CellText(decree.slot), FormatMoment(decree.time), CellText(decree.kind),
+                          CellText(decree.shard), CellText(decree.move), CellText(decree.proposer),
+                          WordedCell(decree.outcome, decree.outcome_text, format),
+                          WordedCell(decree.reason, decree.reason_text, format)});
   }
   return table;
 }
 
 // One document, as over HTTP; what has no end yet comes as a line each.
-void Print(Context& context, const json::array& decrees, bool follow) {
+void Print(Context& context, const std::vector<admin::Decree>& decrees, bool follow) {
   if (!context.json_wanted()) {
     PrintTable(context.out, context.format(), TableOf(decrees, context.format()));
   } else if (follow) {
-    for (const json::value& decree : decrees) context.out << JsonText(decree) << '\n';
+    for (const admin::Decree& decree : decrees) context.out << JsonText(ToJson(decree)) << '\n';
   } else {
-    context.out << JsonText(json::object{{"decrees", decrees}}) << '\n';
+    context.out << JsonText(ToJson(admin::Decrees{decrees})) << '\n';
   }
 }
 
 int Log(Context& context, const LogArgs& args) {
   const InterruptGuard guard(InterruptGuard::End::kSoon);
   int known = kExitOk;  // one that does not exist has no decrees either
-  if (!args.shard.empty() && !context.AdminGet("/v1/admin/shards/" + args.shard, &known)) {
+  if (!args.shard.empty() &&
+      !context.AdminGet<admin::Shard>("/v1/admin/shards/" + args.shard, &known)) {
     return known;
   }
   LogReader reader(context, args);
-  json::array decrees;
+  std::vector<admin::Decree> decrees;
   int exit = kExitOk;
   for (bool more = true; more && !Interrupted();) {
     if (!reader.NextPage(decrees, &more, &exit)) return exit;

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <functional>
 #include <iostream>
 #include <thread>
 
@@ -23,54 +24,50 @@ struct MoveArgs {
   std::string from;
   std::string to;
   bool watch = false;
+  bool all = false;
 };
 
 // Returns the node of "NODE" or "NODE:DISK", and adds the disk to the request.
-std::string SplitOffDisk(const std::string& text, json::object& body) {
+std::string SplitOffDisk(const std::string& text, admin::MoveRequest& request) {
   const std::size_t colon = text.rfind(':');
   if (colon == std::string::npos) return text;
   std::uint32_t disk = 0;
   const char* const end = text.data() + text.size();
   const auto parsed = std::from_chars(text.data() + colon + 1, end, disk);
   if (parsed.ec != std::errc{} || parsed.ptr != end) return text;  // a name with a colon
-  body["to_disk"] = disk;
+  request.to_disk = disk;
   return text.substr(0, colon);
 }
 
 int MoveStart(Context& context, const MoveArgs& args) {
-  json::object body{{"shard", ShardValue(args.shard)}};
+  admin::MoveRequest request{ShardNamed(args.shard)};
   int exit = kExitOk;
   const auto from = ResolveNode(context, args.from, &exit);
   if (!from) return exit;
-  const auto to = ResolveNode(context, SplitOffDisk(args.to, body), &exit);
+  const auto to = ResolveNode(context, SplitOffDisk(args.to, request), &exit);
   if (!to) return exit;
-  body["from"] = *from;
-  body["to"] = *to;
-  const auto answer = context.Admin("POST", "/v1/admin/moves", body, &exit);
+  request.from = *from;
+  request.to = *to;
+  const auto answer = context.Admin("POST", "/v1/admin/moves", ToJson(request), &exit);
   if (!answer) return exit;
   return ReportStartedMove(context, *answer, args.watch);
 }
 
 // Active moves in their order, then finished ones, newest first. Returns how many are active.
-std::size_t SortActiveFirst(std::vector<const json::value*>& moves) {
-  const auto is_active = [](const json::value* move) { return !MoveEnded(*move); };
-  const auto finished = std::partition(moves.begin(), moves.end(), is_active);
-  std::sort(moves.begin(), finished, [](const json::value* a, const json::value* b) {
-    return Number(*a, "id") < Number(*b, "id");
-  });
-  std::sort(finished, moves.end(), [](const json::value* a, const json::value* b) {
-    return std::pair(Number(*a, "finished"), Number(*a, "id")) >
-           std::pair(Number(*b, "finished"), Number(*b, "id"));
-  });
+std::size_t SortActiveFirst(std::vector<admin::Move>& moves) {
+  const auto finished =
+      std::partition(moves.begin(), moves.end(), std::not_fn(&admin::Move::ended));
+  std::ranges::sort(moves.begin(), finished, {}, &admin::Move::id);
+  std::ranges::sort(finished, moves.end(), std::greater(),
+                    [](const admin::Move& move) { return std::pair(move.finished, move.id); });
   return static_cast<std::size_t>(finished - moves.begin());
 }
 
 int MoveList(Context& context, bool all) {
   int exit = kExitOk;
-  const auto answer = context.AdminGet("/v1/admin/moves", &exit);
+  auto answer = context.AdminGet<admin::Moves>("/v1/admin/moves", &exit);
   if (!answer) return exit;
-  std::vector<const json::value*> moves;
-  for (const json::value& move : List(*answer, "moves")) moves.push_back(&move);
+  std::vector<admin::Move>& moves = answer->moves;
   std::size_t shown = moves.size();
   if (context.format() == Format::kTable) {
     const std::size_t active = SortActiveFirst(moves);
@@ -78,11 +75,10 @@ int MoveList(Context& context, bool all) {
     if (context.out_is_terminal && !all) shown = std::min(shown, active + kFinishedMovesOnTerminal);
   }
   Table table{MoveColumns(), {}, "No moves have been started."};
-  for (std::size_t i = 0; i < shown; ++i)
-    table.rows.push_back(MoveRow(*moves[i], context.format()));
+  for (std::size_t i = 0; i < shown; ++i) table.rows.push_back(MoveRow(moves[i], context.format()));
   const bool fits_terminal = context.format() == Format::kTable && context.out_columns > 0;
   const bool shortened = fits_terminal && FitMoveTable(table, context.out_columns);
-  context.Show(*answer, table);
+  context.Show(answer->json, table);
   if (shown < moves.size()) {
     context.out << "... and " << moves.size() - shown << " older moves; --all shows them\n";
   }
@@ -97,17 +93,17 @@ int WatchMove(Context& context, const std::string& target) {
   std::string line;
   while (!Interrupted()) {
     int exit = kExitOk;
-    const auto move = context.AdminGet(target, &exit);
+    const auto move = context.AdminGet<admin::Move>(target, &exit);
     if (!move) return exit;
     std::string now = context.out_is_terminal ? MoveLineWithBar(*move, context.format())
                                               : MoveLine(*move, context.format());
     if (now != line) {
       line = std::move(now);
-      if (context.out_is_terminal && Field(*move, "stage") == stage) context.out << "\x1b[A\x1b[K";
-      stage = Field(*move, "stage");
-      context.out << (context.json_wanted() ? JsonText(*move) : line) << std::endl;
+      if (context.out_is_terminal && move->stage == stage) context.out << "\x1b[A\x1b[K";
+      stage = move->stage;
+      context.out << (context.json_wanted() ? JsonText(move->json) : line) << std::endl;
     }
-    if (MoveEnded(*move)) return stage == "done" ? kExitOk : kExitError;
+    if (move->ended()) return move->done() ? kExitOk : kExitError;
     std::this_thread::sleep_for(kWatchEvery);
   }
   return kExitInterrupted;
@@ -117,23 +113,38 @@ int ShowMove(Context& context, std::uint64_t id, bool watch) {
   const std::string target = "/v1/admin/moves/" + std::to_string(id);
   if (watch) return WatchMove(context, target);
   int exit = kExitOk;
-  const auto move = context.AdminGet(target, &exit);
+  const auto move = context.AdminGet<admin::Move>(target, &exit);
   if (!move) return exit;
   Table table{{"FIELD", "VALUE"}, {}};
   const auto names = MoveColumns();
   const auto values = MoveRow(*move, context.format());
   for (std::size_t i = 0; i < names.size(); ++i) table.rows.push_back({names[i], values[i]});
-  table.rows.push_back({"DIGEST", Field(*move, "digest")});
-  return context.Show(*move, table);
+  table.rows.push_back({"DIGEST", CellText(move->digest)});
+  return context.Show(move->json, table);
 }
 
 void AddMoveAction(CLI::App* group, Context& context, const std::string& action,
                    const std::string& help) {
   auto args = std::make_shared<MoveArgs>();
   auto* command = group->add_subcommand(action, help);
-  command->add_option("ID", args->id, "Move ID, as shown by `decree move list`.")->required();
-  command->callback([&context, args, action] {
+  auto* id = command->add_option("ID", args->id, "Move ID, as shown by `decree move list`.");
+  id->required(action == "cancel");
+  if (action != "cancel") {
+    command
+        ->add_flag(
+            "--all", args->all,
+            action == "pause"
+                ? "Pause every move, and start no move, repair or split until `resume --all`."
+                : "Resume every move, and let new ones start.")
+        ->excludes(id);
+  }
+  command->callback([&context, args, action, id] {
+    if (!args->all && id->count() == 0) throw CLI::RequiredError("ID or --all");
     context.run = [args, action](Context& c) {
+      if (args->all) {
+        return c.AdminDo("POST", "/v1/admin/moves:" + action, json::value(),
+                         "all moves are " + action + "d");
+      }
       const std::string target = "/v1/admin/moves/" + std::to_string(args->id);
       const char* const state = c.format() == Format::kPlain ? " asked for" : " requested";
       const std::string done = "move " + std::to_string(args->id) + ": " + action + state;
@@ -186,18 +197,17 @@ void AddMoveShow(CLI::App* group, Context& context) {
 
 }  // namespace
 
-int ReportStartedMove(Context& context, const json::value& move, bool watch) {
-  const std::string id = Field(move, "id");
+int ReportStartedMove(Context& context, const Parsed<admin::Accepted>& move, bool watch) {
+  const std::string id = CellText(move.id);
   if (context.json_wanted()) {
-    context.out << JsonText(move) << '\n';
+    context.out << JsonText(move.json) << '\n';
   } else if (context.format() == Format::kTable) {
     context.out << "move " << id << " started; to follow it, run: decree move show " << id
                 << " --watch\n";
   } else {
     context.out << id << '\n';
   }
-  return watch ? ShowMove(context, static_cast<std::uint64_t>(Number(move, "id")), true)
-               : static_cast<int>(kExitOk);
+  return watch ? ShowMove(context, move.id.value_or(0), true) : static_cast<int>(kExitOk);
 }
 
 void AddMoveCommands(CLI::App& app, Context& context) {

@@ -6,6 +6,6 @@
 namespace decree::cli {
 
 // Prints the move's id, and with `watch` follows it to its end. Returns the exit status.
-int ReportStartedMove(Context& context, const json::value& move, bool watch);
+int ReportStartedMove(Context& context, const Parsed<admin::Accepted>& move, bool watch);
 
 }  // namespace decree::cli

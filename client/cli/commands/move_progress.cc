@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 #include <set>
+#include <tuple>
 
 namespace decree::cli {
 namespace {
@@ -11,62 +12,63 @@ namespace {
 constexpr double kFixedWorkOfMove = 1 << 20;
 constexpr int kOverallBarWidth = 10;
 
-void AddActiveMove(const json::value& move, RemainingMoves* remaining) {
+void AddActiveMove(const admin::Move& move, RemainingMoves* remaining) {
   ++remaining->active;
-  if (Field(move, "error") == "paused by an operator") ++remaining->paused;
-  remaining->bytes_per_s += Number(move, "bytes_per_s");
+  if (move.paused) ++remaining->paused;
+  remaining->bytes_per_s += move.bytes_per_s;
 }
 
-std::string PlannedMoveKey(const json::value& move) {
-  return Field(move, "shard") + " " + Field(move, "from") + " " + Field(move, "to");
+double BytesLeft(std::uint64_t total, std::uint64_t done) {
+  return static_cast<double>(total - std::min(total, done));
 }
 
 }  // namespace
 
-RemainingMoves RemainingInCluster(const json::value& active_moves, const json::value& plan) {
+RemainingMoves RemainingInCluster(const admin::Moves& active, const admin::Plan* plan) {
   RemainingMoves remaining;
-  for (const json::value& move : List(active_moves, "moves")) {
+  for (const admin::Move& move : active.moves) {
     AddActiveMove(move, &remaining);
-    remaining.bytes += std::max(0.0, Number(move, "bytes_total") - Number(move, "bytes_done"));
+    remaining.bytes += BytesLeft(move.bytes_total, move.bytes_done);
   }
   remaining.moves = remaining.active;
-  std::set<std::string> switched_off;
-  for (const json::value& move : List(plan, "rejected")) {
-    if (Field(move, "rule") == "switched_off") switched_off.insert(PlannedMoveKey(move));
+  if (plan == nullptr) return remaining;
+  const auto key_of = [](const auto& move) { return std::tuple(move.shard, move.from, move.to); };
+  std::set<decltype(key_of(admin::PlannedMove()))> switched_off;
+  for (const admin::RejectedMove& move : plan->rejected) {
+    if (move.rule == "switched_off") switched_off.insert(key_of(move));
   }
-  double unlisted_bytes = Number(plan, "bytes");
+  std::uint64_t listed_bytes = 0;
   bool will_start = false;
-  for (const json::value& move : List(plan, "moves")) {
-    unlisted_bytes -= Number(move, "bytes");
-    will_start = !switched_off.contains(PlannedMoveKey(move));
+  for (const admin::PlannedMove& move : plan->moves) {
+    listed_bytes += move.bytes;
+    will_start = !switched_off.contains(key_of(move));
     if (!will_start) continue;
     ++remaining.moves;
-    remaining.bytes += Number(move, "bytes");
+    remaining.bytes += static_cast<double>(move.bytes);
   }
   // A long plan lists only its first moves. The rest are assumed to be of the last one's kind.
   if (will_start) {
-    remaining.moves += Number(plan, "more");
-    remaining.bytes += unlisted_bytes;
+    remaining.moves += static_cast<double>(plan->more);
+    remaining.bytes += BytesLeft(plan->bytes, listed_bytes);
   }
   return remaining;
 }
 
-RemainingMoves RemainingOnNode(const json::value& active_moves, const json::value& node,
-                               const json::value* disk) {
-  const json::value& part = disk != nullptr ? *disk : node;
+RemainingMoves RemainingOnNode(const admin::Moves& active, const admin::Node& node,
+                               const admin::Disk* disk) {
+  const std::string& state = disk != nullptr ? disk->state : node.state;
+  if (state == "drained" || state == "removed") return {};
   RemainingMoves remaining;
-  double copied = 0;
-  for (const json::value& move : List(active_moves, "moves")) {
-    if (Field(move, "from") != Field(node, "id")) continue;
-    if (disk != nullptr && Field(move, "from_disk") != Field(*disk, "id")) continue;
+  std::uint64_t copied = 0;
+  for (const admin::Move& move : active.moves) {
+    if (move.from != node.id || (disk != nullptr && move.from_disk != disk->id)) continue;
     AddActiveMove(move, &remaining);
-    copied += Number(move, "bytes_done");
+    copied += move.bytes_done;
   }
-  if (Field(part, "state") == "drained" || Field(part, "state") == "removed") return {};
   // The placement group's replica is not among the node's `replicas`, and may be the last to go.
-  remaining.moves = std::max({Number(part, "replicas"), remaining.active, 1.0});
-  remaining.bytes =
-      std::max(0.0, Number(part, disk != nullptr ? "replica_bytes" : "bytes") - copied);
+  const auto replicas = static_cast<double>(disk != nullptr ? disk->replicas : node.replicas);
+  remaining.moves = std::max({replicas, remaining.active, 1.0});
+  remaining.bytes = BytesLeft(disk != nullptr ? disk->replica_bytes : node.bytes, copied);
   return remaining;
 }
 

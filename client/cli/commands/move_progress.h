@@ -6,6 +6,7 @@
 #include <string>
 
 #include "client/cli/output.h"
+#include "kv/json/admin_moves.h"
 
 namespace decree::cli {
 
@@ -17,11 +18,10 @@ struct RemainingMoves {
   double bytes_per_s = 0;  // of all active moves together
 };
 
-// The arguments are responses of /v1/admin/moves?ended=0, /v1/admin/plan (null if unknown) and one
-// element of /v1/admin/nodes. Planned moves of a kind that is switched off do not count.
-RemainingMoves RemainingInCluster(const json::value& active_moves, const json::value& plan);
-RemainingMoves RemainingOnNode(const json::value& active_moves, const json::value& node,
-                               const json::value* disk = nullptr);
+// `plan` is null if it is unknown. Planned moves of a kind that is switched off do not count.
+RemainingMoves RemainingInCluster(const admin::Moves& active, const admin::Plan* plan);
+RemainingMoves RemainingOnNode(const admin::Moves& active, const admin::Node& node,
+                               const admin::Disk* disk = nullptr);
 
 // Progress is relative to the most work that was seen, as the cluster records no start of a
 // rebalance.
@@ -34,11 +34,10 @@ class MoveProgress {
   std::string Line() const;
   std::string Remainder() const;  // the part of Line after the percentage
   json::object Json() const;
-
- private:
   int Percent() const;
   std::optional<double> EtaSeconds() const;
 
+ private:
   RemainingMoves remaining_;
   double work_ = 0;
   double seconds_ = 0;

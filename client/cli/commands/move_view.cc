@@ -7,8 +7,6 @@ namespace {
 
 constexpr std::size_t kBar = 16;  // characters
 
-bool IsSplit(const json::value& move) { return Field(move, "kind") == "split"; }
-
 }  // namespace
 
 std::vector<std::string> MoveColumns() {
@@ -16,25 +14,24 @@ std::vector<std::string> MoveColumns() {
           "ETA", "LAG",   "PAUSE", "CREATED", "FINISHED", "REASON", "ERROR"};
 }
 
-std::vector<std::string> MoveRow(const json::value& move, Format format) {
-  const std::string pause = Field(move, "switch_pause_ms");
-  std::string eta = Field(move, "eta_s");
-  if (eta != "-")
-    eta = format == Format::kTable ? FormatSeconds(Number(move, "eta_s")) : eta + " s";
-  return {Field(move, "id"),
-          Field(move, "shard"),
-          EndOf(move, "from"),
-          IsSplit(move) ? "shard " + Field(move, "child") : EndOf(move, "to"),
-          Field(move, "stage"),
-          FormatBytes(Number(move, "bytes_total")),
-          FormatBytes(Number(move, "bytes_done")),
+std::vector<std::string> MoveRow(const admin::Move& move, Format format) {
+  std::string eta = CellText(move.eta_s);
+  if (move.eta_s) eta = format == Format::kTable ? FormatSeconds(*move.eta_s) : eta + " s";
+  const auto [from, to] = EndsOf(move);
+  return {CellText(move.id),
+          CellText(move.shard),
+          from,
+          move.splits() ? "shard " + CellText(move.child) : to,
+          CellText(move.stage),
+          FormatBytes(move.bytes_total),
+          FormatBytes(move.bytes_done),
           eta,
-          Field(move, "lag"),
-          pause == "-" ? pause : pause + " ms",
-          FormatMoment(At(move, "created")),
-          FormatMoment(At(move, "finished")),
-          DisplayField(move, "reason", format),
-          DisplayField(move, "error", format)};
+          CellText(move.lag),
+          CellText(move.switch_pause_ms) + (move.switch_pause_ms ? " ms" : ""),
+          FormatMoment(move.created),
+          FormatMoment(move.finished),
+          WordedCell(move.reason, move.reason_text, format),
+          WordedCell(move.error, move.error_text, format)};
 }
 
 bool FitMoveTable(Table& table, std::size_t columns) {
@@ -48,49 +45,30 @@ bool FitMoveTable(Table& table, std::size_t columns) {
   return FitTable(table, columns, {"CREATED", "FINISHED", "PAUSE", "LAG"});
 }
 
-std::string EndOf(const json::value& move, const std::string& end) {
-  const std::string node = Field(move, end);
-  const bool none = node == "-" || node == "0";
-  if (none) return "-";
-  const bool stays = Field(move, "from") == Field(move, "to");
-  return stays ? node + ":" + Field(move, end + "_disk") : node;
-}
-
-bool MoveEnded(const json::value& move) {
-  const std::string stage = Field(move, "stage");
-  return stage == "done" || stage == "rolled_back";
-}
-
-std::string MoveLine(const json::value& move, Format format) {
-  const std::string from = EndOf(move, "from");
+std::string MoveLine(const admin::Move& move, Format format) {
+  const auto [from, to] = EndsOf(move);
   const char* const no_source = format == Format::kTable ? "new replica" : "new copy";
-  const std::string way = IsSplit(move)
-                              ? "split off shard " + Field(move, "child")
-                              : (from == "-" ? no_source : from) + " -> " + EndOf(move, "to");
-  std::string line = "move " + Field(move, "id") + ": shard " + Field(move, "shard") + ", " + way +
-                     ", " + Field(move, "stage");
-  if (Number(move, "bytes_total") > 0) {
-    line += ", " + FormatBytes(Number(move, "bytes_done")) + " of " +
-            FormatBytes(Number(move, "bytes_total"));
+  const std::string way = move.splits() ? "split off shard " + CellText(move.child)
+                                        : (move.from ? from : no_source) + " -> " + to;
+  std::string line = "move " + CellText(move.id) + ": shard " + CellText(move.shard) + ", " + way +
+                     ", " + move.stage;
+  if (move.bytes_total > 0) {
+    line += ", " + FormatBytes(move.bytes_done) + " of " + FormatBytes(move.bytes_total);
   }
-  if (!MoveEnded(move) && Number(move, "bytes_per_s") > 0) {
-    line += ", " + FormatBytes(Number(move, "bytes_per_s")) + "/s";
+  if (!move.ended()) {
+    if (move.bytes_per_s > 0) line += ", " + FormatBytes(move.bytes_per_s) + "/s";
+    if (move.eta_s) line += ", " + FormatSeconds(*move.eta_s) + " left";
+    if (move.lag > 0) line += ", lag " + CellText(move.lag);
   }
-  if (!MoveEnded(move) && Field(move, "eta_s") != "-") {
-    line += ", " + FormatSeconds(Number(move, "eta_s")) + " left";
-  }
-  if (!MoveEnded(move) && Number(move, "lag") > 0) line += ", lag " + Field(move, "lag");
-  if (Number(move, "switch_pause_ms") > 0) {
-    line += ", paused " + Field(move, "switch_pause_ms") + " ms";
-  }
-  if (Field(move, "error") != "-") line += ", " + DisplayField(move, "error", format);
+  if (move.switch_pause_ms > 0) line += ", paused " + CellText(move.switch_pause_ms) + " ms";
+  if (move.error) line += ", " + WordedCell(move.error, move.error_text, format);
   return Printable(line);
 }
 
-std::string MoveLineWithBar(const json::value& move, Format format) {
-  if (MoveEnded(move)) return MoveLine(move, format);
-  const double total = Number(move, "bytes_total");
-  const double part = total > 0 ? std::min(1.0, Number(move, "bytes_done") / total) : 0;
+std::string MoveLineWithBar(const admin::Move& move, Format format) {
+  if (move.ended()) return MoveLine(move, format);
+  const auto total = static_cast<double>(move.bytes_total);
+  const double part = total > 0 ? std::min(1.0, static_cast<double>(move.bytes_done) / total) : 0;
   const auto full = static_cast<std::size_t>(part * kBar);
   return "[" + std::string(full, '#') + std::string(kBar - full, '.') + "] " +
          MoveLine(move, format);

@@ -10,11 +10,11 @@ namespace decree::cli {
 namespace {
 
 // A container that has lost its volume returns under a new ID, and its name then means that one.
-bool IsReplaced(const json::value& node, const json::array& nodes) {
-  if (Field(node, "state") == "up" || !At(node, "rpc").is_string()) return false;
-  return std::ranges::any_of(nodes, [&](const json::value& other) {
-    return Number(other, "id") > Number(node, "id") && Field(other, "state") != "removed" &&
-           At(other, "name") == At(node, "name") && At(other, "rpc") == At(node, "rpc");
+bool IsReplaced(const admin::Node& node, const std::vector<admin::Node>& nodes) {
+  if (node.state == "up" || node.rpc.empty()) return false;
+  return std::ranges::any_of(nodes, [&](const admin::Node& other) {
+    return other.id > node.id && !other.removed() && other.name == node.name &&
+           other.rpc == node.rpc;
   });
 }
 
@@ -26,16 +26,16 @@ std::optional<std::uint32_t> ResolveNode(Context& context, const std::string& no
   const auto parsed = std::from_chars(node.data(), end, id);
   if (parsed.ec == std::errc() && parsed.ptr == end) return id;
 
-  const auto nodes = context.AdminGet("/v1/admin/nodes", exit);
+  const auto nodes = context.AdminGet<admin::Nodes>("/v1/admin/nodes", exit);
   if (!nodes) return std::nullopt;
   std::vector<std::string> names;
   std::vector<std::string> matching_ids;
-  for (const json::value& known : List(*nodes, "nodes")) {
-    if (Field(known, "state") == "removed") continue;
-    names.push_back(Field(known, "name"));
-    if (names.back() != node || IsReplaced(known, List(*nodes, "nodes"))) continue;
-    matching_ids.push_back(Field(known, "id"));
-    id = static_cast<std::uint32_t>(Number(known, "id"));
+  for (const admin::Node& known : nodes->nodes) {
+    if (known.removed()) continue;
+    names.push_back(known.name);
+    if (known.name != node || IsReplaced(known, nodes->nodes)) continue;
+    matching_ids.push_back(CellText(known.id));
+    id = known.id;
   }
   if (matching_ids.size() == 1) return id;
   if (matching_ids.empty()) {

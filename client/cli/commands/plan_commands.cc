@@ -4,6 +4,7 @@
 #include <sstream>
 #include <utility>
 
+#include "client/cli/command_tree.h"
 #include "client/cli/commands/await_moves.h"
 #include "client/cli/commands/move_view.h"
 #include "client/cli/context.h"
@@ -12,38 +13,34 @@
 namespace decree::cli {
 namespace {
 
-// To copy and to compare, at the rate that the settings allow: a disk that others use takes longer.
-std::string Seconds(const json::value& predicted) {
-  const json::value& seconds = At(predicted, "seconds");
-  return seconds.is_number() ? FormatSeconds(seconds.to_number<double>()) : "-";
-}
-
 // Scripts select plain columns by position, so only tables get this one.
-void AddGoals(const Context& context, Table& table, const json::array& actions) {
+template <class Action>
+void AddGoals(const Context& context, Table& table, const std::vector<Action>& actions) {
   if (context.format() != Format::kTable) return;
   table.columns.insert(table.columns.end() - 1, "GOAL");
   for (std::size_t i = 0; i < actions.size(); ++i) {
-    table.rows[i].insert(table.rows[i].end() - 1, Field(actions[i], "goal"));
+    table.rows[i].insert(table.rows[i].end() - 1, CellText(actions[i].goal));
   }
 }
 
+std::string Percentage(double share) { return FormatCount(100 * share) + " %"; }
+
 // What the planner goes by. Scripts take each plain line for an action, so they get it as a note.
-void ShowNodeStates(Context& context, const json::value& plan) {
+void ShowNodeStates(Context& context, const admin::Plan& plan) {
   Table table{{"NODE", "STATE", "HEALTH", "LOAD", "REPLICAS", "LEADERS", "DISK USE"}, {}};
-  const auto percent = [](double share) { return FormatCount(100 * share) + " %"; };
-  for (const json::value& node : List(plan, "nodes")) {
-    if (Field(node, "state") == "removed") continue;
+  for (const admin::Node& node : plan.nodes) {
+    if (node.removed()) continue;
     std::string disks;
-    for (const json::value& disk : List(node, "disks")) {
-      const double capacity = Number(disk, "capacity_bytes");
-      const bool known = Field(disk, "state") == "ok" && capacity > 0;
+    for (const admin::Disk& disk : node.disks) {
+      const auto capacity = static_cast<double>(disk.capacity_bytes);
+      const bool known = disk.state == "ok" && capacity > 0;
       disks += disks.empty() ? "" : ", ";
-      disks += known ? percent(Number(disk, "used_bytes") / capacity) : Field(disk, "state");
-      if (known && At(disk, "high") == true) disks += " (high)";
+      disks += known ? Percentage(static_cast<double>(disk.used_bytes) / capacity) : disk.state;
+      if (known && disk.high) disks += " (high)";
     }
-    table.rows.push_back({Field(node, "id"), Field(node, "state"), Field(node, "health"),
-                          At(node, "load").is_null() ? "-" : percent(Number(node, "load")),
-                          Field(node, "replicas"), Field(node, "leaders"), disks});
+    table.rows.push_back({CellText(node.id), node.state, CellText(node.health),
+                          node.load ? Percentage(*node.load) : "-", CellText(node.replicas),
+                          CellText(node.leaders), disks});
   }
   if (table.rows.empty() || context.json_wanted()) return;
   std::ostream& out = context.format() == Format::kTable ? context.out : context.err;
@@ -51,78 +48,80 @@ void ShowNodeStates(Context& context, const json::value& plan) {
   out << '\n';
 }
 
-void ShowTransfers(Context& context, const json::value& plan, bool first) {
+void ShowTransfers(Context& context, const admin::Plan& plan, bool first) {
   Table transfers{{"SHARD", "FROM", "TO", "REASON FOR LEADER TRANSFER"}, {}};
-  for (const json::value& one : List(plan, "transfers")) {
-    transfers.rows.push_back({Field(one, "shard"), Field(one, "from"), Field(one, "to"),
-                              DisplayField(one, "reason", context.format())});
+  for (const admin::PlannedTransfer& one : plan.transfers) {
+    transfers.rows.push_back({CellText(one.shard), CellText(one.from), CellText(one.to),
+                              WordedCell(one.reason, one.reason_text, context.format())});
   }
   if (transfers.rows.empty()) return;
-  AddGoals(context, transfers, List(plan, "transfers"));
+  AddGoals(context, transfers, plan.transfers);
   if (!first) context.out << '\n';
-  context.Show(plan, transfers);
+  PrintTable(context.out, context.format(), transfers);
+}
+
+// The times are those to copy and compare at the rate of the settings. A busy disk takes longer.
+void ShowPlanTotals(std::ostream& out, const admin::Plan& plan) {
+  if (plan.more > 0) out << "... and " << plan.more << " more moves\n";
+  if (plan.incomplete) out << "Later plans may find further moves.\n";
+  if (!plan.moves.empty()) {
+    out << plan.moves.size() + plan.more << " moves, " << FormatBytes(plan.bytes) << " in "
+        << FormatSeconds(plan.seconds) << " if run one at a time; replica imbalance "
+        << Percentage(plan.spread_before) << " -> " << Percentage(plan.spread_after) << '\n';
+  }
+  if (!plan.moves.empty() || !plan.transfers.empty()) {
+    out << "to run this plan: decree plan --execute " << plan.id << '\n';
+  }
+}
+
+int ShowRejected(Context& context, const admin::Plan& plan) {
+  context.out << '\n';
+  if (plan.rejected.empty() && plan.moves.empty() && plan.transfers.empty()) {
+    int exit = kExitOk;
+    const auto cluster = context.AdminGet<admin::Cluster>("/v1/admin/cluster", &exit);
+    if (!cluster) return exit;
+    context.out << (cluster->moves_active > 0
+                        ? "No further move is planned until the running ones end; see 'decree move "
+                          "list'.\n"
+                        : "No moves are needed: every disk is within threshold_percent, or one "
+                          "replica, of its fair share.\n");
+    return kExitOk;
+  }
+  Table rejected{{"SHARD", "FROM", "TO", "RULE", "REASON REJECTED"}, {}, "No move was rejected."};
+  for (const admin::RejectedMove& one : plan.rejected) {
+    rejected.rows.push_back({CellText(one.shard), CellText(one.from), CellText(one.to), one.rule,
+                             WordedCell(one.reason, one.reason_text, context.format())});
+  }
+  PrintTable(context.out, context.format(), rejected);
+  if (plan.rejected_more > 0) context.out << "... and " << plan.rejected_more << " more reasons\n";
+  return kExitOk;
 }
 
 int Plan(Context& context, bool explain) {
   int exit = kExitOk;
-  const auto plan = context.Admin("POST", "/v1/admin/plan", json::object(), &exit);
+  const auto plan = context.Admin<admin::Plan>("POST", "/v1/admin/plan", json::object(), &exit);
   if (!plan) return exit;
   Table moves{{"SHARD", "FROM", "TO", "BYTES", "TIME", "REASON"}, {}};
-  moves.if_empty = "No moves are planned. The replica imbalance is " +
-                   FormatCount(100 * Number(*plan, "spread_before")) + " %.";
-  for (const json::value& move : List(*plan, "moves")) {
-    moves.rows.push_back({Field(move, "shard"), EndOf(move, "from"), EndOf(move, "to"),
-                          FormatBytes(Number(move, "bytes")), Seconds(move),
-                          DisplayField(move, "reason", context.format())});
+  moves.if_empty =
+      "No moves are planned. The replica imbalance is " + Percentage(plan->spread_before) + ".";
+  for (const admin::PlannedMove& move : plan->moves) {
+    const auto [from, to] = EndsOf(move);
+    moves.rows.push_back({CellText(move.shard), from, to, FormatBytes(move.bytes),
+                          FormatSeconds(move.seconds),
+                          WordedCell(move.reason, move.reason_text, context.format())});
   }
-  AddGoals(context, moves, List(*plan, "moves"));
+  AddGoals(context, moves, plan->moves);
   if (explain) ShowNodeStates(context, *plan);
-  context.Show(*plan, moves);
+  context.Show(plan->json, moves);
   if (context.json_wanted()) return kExitOk;
-  if (context.format() == Format::kTable) {
-    const std::uint64_t more = Number(*plan, "more");
-    if (more > 0) context.out << "... and " << more << " more moves\n";
-    if (At(*plan, "incomplete") == true) context.out << "Later plans may find further moves.\n";
-    if (!moves.rows.empty()) {
-      context.out << moves.rows.size() + more << " moves, " << FormatBytes(Number(*plan, "bytes"))
-                  << " in " << Seconds(*plan) << " if run one at a time; replica imbalance "
-                  << FormatCount(100 * Number(*plan, "spread_before")) << " % -> "
-                  << FormatCount(100 * Number(*plan, "spread_after")) << " %\n";
-    }
-    if (!moves.rows.empty() || !List(*plan, "transfers").empty()) {
-      context.out << "to run this plan: decree plan --execute " << Field(*plan, "id") << '\n';
-    }
-  }
+  if (context.format() == Format::kTable) ShowPlanTotals(context.out, *plan);
   ShowTransfers(context, *plan, context.format() == Format::kPlain && moves.rows.empty());
-  if (!explain) {
-    // Scripts take each plain line for a move or a transfer.
-    std::ostream& out = context.format() == Format::kTable ? context.out : context.err;
-    for (const json::value& split : List(*plan, "splits_pending")) {
-      out << Printable(Field(split, "reason")) << '\n';
-    }
-    return kExitOk;
+  if (explain) return ShowRejected(context, *plan);
+  // Scripts take each plain line for a move or a transfer.
+  std::ostream& out = context.format() == Format::kTable ? context.out : context.err;
+  for (const admin::PendingSplit& split : plan->splits_pending) {
+    out << Printable(split.reason) << '\n';
   }
-  Table rejected{{"SHARD", "FROM", "TO", "RULE", "REASON REJECTED"}, {}, "No move was rejected."};
-  for (const json::value& one : List(*plan, "rejected")) {
-    rejected.rows.push_back({Field(one, "shard"), Field(one, "from"), Field(one, "to"),
-                             Field(one, "rule"), DisplayField(one, "reason", context.format())});
-  }
-  context.out << '\n';
-  if (rejected.rows.empty() && moves.rows.empty() && List(*plan, "transfers").empty()) {
-    const auto cluster = context.AdminGet("/v1/admin/cluster", &exit);
-    if (!cluster) return exit;
-    if (Number(*cluster, "moves_active") > 0) {
-      context.out << "No further move is planned until the running ones end; see 'decree move "
-                     "list'.\n";
-      return kExitOk;
-    }
-    context.out << "No moves are needed: every disk is within threshold_percent, or one replica, "
-                   "of its fair share.\n";
-    return kExitOk;
-  }
-  context.Show(*plan, rejected);
-  const std::uint64_t unsaid = Number(*plan, "rejected_more");
-  if (unsaid > 0) context.out << "... and " << unsaid << " more reasons\n";
   return kExitOk;
 }
 
@@ -135,21 +134,17 @@ int ExecutePlan(Context& context, const std::string& id) {
 
 int ShowRebalance(Context& context) {
   int exit = kExitOk;
-  const auto settings = context.AdminGet("/v1/admin/settings", &exit);
+  const auto settings = context.AdminGet<admin::Settings>("/v1/admin/settings", &exit);
   if (!settings) return exit;
   Table table{{"SETTING", "VALUE"}, {}};
-  if (const json::object* fields = settings->if_object()) {
-    for (const auto& field : *fields) {
-      std::string list;  // as `rebalance set` takes it
-      for (const json::value& item : List(*settings, field.key())) {
-        list += (list.empty() ? "" : ",") + json::value_to<std::string>(item);
-      }
-      if (list.empty()) list = "-";
-      table.rows.push_back(
-          {field.key(), field.value().is_array() ? list : Field(*settings, field.key())});
-    }
+  // All that the server has, in the form that `rebalance set` takes.
+  for (const auto& [name, value] : settings->json.as_object()) {
+    std::vector<std::string> words;
+    if (!ReadJson(value.is_array() ? value : json::value(json::array(1, value)), words))
+      words = {JsonText(value)};
+    table.rows.push_back({name, CellText(Joined(words, ","))});
   }
-  context.Show(*settings, table);
+  context.Show(settings->json, table);
   if (context.format() == Format::kTable) ShowRebalanceProgress(context);
   return kExitOk;
 }

@@ -10,48 +10,46 @@ namespace decree::cli {
 namespace {
 
 // "1* 2 3 +4": the leader has a star, learners a plus.
-std::string ReplicasOf(const json::value& shard) {
+std::string ReplicasOf(const admin::Shard& shard) {
   std::string text;
-  const std::string leader = Field(shard, "leader");
-  for (const json::value& replica : List(shard, "replicas")) {
+  for (const admin::Replica& replica : shard.replicas) {
     if (!text.empty()) text += ' ';
-    if (Field(replica, "role") == "learner") text += '+';
-    text += Field(replica, "node");
-    if (Field(replica, "node") == leader) text += '*';
+    if (!replica.votes()) text += '+';
+    text += CellText(replica.node);
+    if (replica.node == shard.leader) text += '*';
   }
-  return text.empty() ? "-" : text;
+  return CellText(text);
 }
 
 int ShardList(Context& context) {
   int exit = kExitOk;
-  const auto shards = context.AdminGet("/v1/admin/shards", &exit);
-  if (!shards) return exit;
+  const auto listed = context.AdminGet<admin::Shards>("/v1/admin/shards", &exit);
+  if (!listed) return exit;
   Table table{{"SHARD", "EPOCH", "LEADER", "NODES", "KEYS", "BYTES", "OPS/S"}, {}};
-  for (const json::value& shard : List(*shards, "shards")) {
-    table.rows.push_back({Field(shard, "id"), Field(shard, "epoch"), Field(shard, "leader"),
-                          ReplicasOf(shard), FormatCount(Number(shard, "keys")),
-                          FormatBytes(Number(shard, "bytes")), Field(shard, "ops_per_s")});
+  for (const admin::Shard& shard : listed->shards) {
+    table.rows.push_back({CellText(shard.id), CellText(shard.epoch), CellText(shard.leader),
+                          ReplicasOf(shard), FormatCount(shard.keys), FormatBytes(shard.bytes),
+                          CellText(shard.ops_per_s)});
   }
-  return context.Show(*shards, table);
+  return context.Show(listed->json, table);
 }
 
 int ShardShow(Context& context, const std::string& name) {
   int exit = kExitOk;
-  const auto shard = context.AdminGet("/v1/admin/shards/" + name, &exit);
+  const auto shard = context.AdminGet<admin::Shard>("/v1/admin/shards/" + name, &exit);
   if (!shard) return exit;
   if (!context.json_wanted() && context.format() == Format::kTable) {
-    context.out << "shard " << Field(*shard, "id") << ", epoch " << Field(*shard, "epoch")
-                << ", hashes " << Field(*shard, "hash_start") << ".." << Field(*shard, "hash_end")
-                << ", " << FormatCount(Number(*shard, "keys")) << " keys, "
-                << FormatBytes(Number(*shard, "bytes")) << '\n';
+    context.out << "shard " << CellText(shard->id) << ", epoch " << shard->epoch << ", hashes "
+                << CellText(shard->hash_start) << ".." << CellText(shard->hash_end) << ", "
+                << FormatCount(shard->keys) << " keys, " << FormatBytes(shard->bytes) << '\n';
   }
   Table table{{"REPLICA", "NODE", "DISK", "ROLE", "LEADER", "APPLIED"}, {}};
-  for (const json::value& replica : List(*shard, "replicas")) {
-    const bool leads = Field(replica, "node") == Field(*shard, "leader");
-    table.rows.push_back({Field(replica, "replica"), Field(replica, "node"), Field(replica, "disk"),
-                          Field(replica, "role"), leads ? "yes" : "no", Field(replica, "applied")});
+  for (const admin::Replica& replica : shard->replicas) {
+    table.rows.push_back({CellText(replica.replica), CellText(replica.node), CellText(replica.disk),
+                          CellText(replica.role), replica.node == shard->leader ? "yes" : "no",
+                          CellText(replica.applied)});
   }
-  return context.Show(*shard, table);
+  return context.Show(shard->json, table);
 }
 
 struct ShardArgs {

@@ -21,12 +21,12 @@ bool LacksSnapshotRoute(const Result<AdminReply>& reply) {
 Result<AdminReply> AskAnUpgradedNode(Context& context, const char* method) {
   Result<AdminReply> reply = context.db().Admin(method, kAdminSnapshots, {}, context.patience());
   if (!LacksSnapshotRoute(reply)) return reply;
-  const auto nodes = PollAdminOnce(context, "GET", "/v1/admin/nodes");
+  const auto nodes = PollAdminOnce<admin::Nodes>(context, "GET", "/v1/admin/nodes");
   if (!nodes) return nodes.error();
-  for (const json::value& node : List(*nodes, "nodes")) {
+  for (const admin::Node& node : nodes->nodes) {
     Result<ClientOptions> options = context.ConnectOptions();
-    if (!options || Field(node, "state") == "removed") continue;
-    options->endpoints = {Field(node, "rpc")};
+    if (!options || node.removed()) continue;
+    options->endpoints = {node.rpc};
     Result<Client> client = Client::Connect(*options);
     if (!client) continue;
     reply = client->Admin(method, kAdminSnapshots, {}, context.timeout());
@@ -35,29 +35,31 @@ Result<AdminReply> AskAnUpgradedNode(Context& context, const char* method) {
   return Error(Errc::kImpossible, "no node that can list snapshots answered; upgrade the nodes");
 }
 
-void WarnOfUnanswered(Context& context, const json::value& answer, const char* consequence) {
+void WarnOfUnanswered(Context& context, const std::vector<admin::UnansweredNode>& nodes,
+                      const char* consequence) {
   context.out.flush();
-  for (const json::value& node : List(answer, "unanswered")) {
-    context.err << "warning: " << Printable(Field(node, "detail")) << "; " << consequence << '\n';
+  for (const admin::UnansweredNode& node : nodes) {
+    context.err << "warning: " << Printable(node.detail) << "; " << consequence << '\n';
   }
 }
 
 int ListSnapshots(Context& context) {
   int exit = kExitOk;
-  const auto list = context.AdminAnswer(AskAnUpgradedNode(context, "GET"), &exit);
+  const auto list = context.AdminAnswer<admin::Snapshots>(AskAnUpgradedNode(context, "GET"), &exit);
   if (!list) return exit;
-  context.Show(*list, SnapshotTable(List(*list, "snapshots")));
-  if (At(*list, "note").is_string()) context.Note(Field(*list, "note"));
-  WarnOfUnanswered(context, *list, "snapshots that only it holds are not listed");
+  context.Show(list->json, SnapshotTable(list->snapshots));
+  if (list->note) context.Note(*list->note);
+  WarnOfUnanswered(context, list->unanswered, "snapshots that only it holds are not listed");
   return kExitOk;
 }
 
 int ReleaseAllSnapshots(Context& context) {
   int exit = kExitOk;
-  const auto answer = context.AdminAnswer(AskAnUpgradedNode(context, "DELETE"), &exit);
+  const auto answer =
+      context.AdminAnswer<admin::ReleasedSnapshots>(AskAnUpgradedNode(context, "DELETE"), &exit);
   if (!answer) return exit;
-  context.ShowDone(*answer, "released " + CountOfSnapshots(Number(*answer, "released")));
-  WarnOfUnanswered(context, *answer, "it may keep snapshots until they expire");
+  context.ShowDone(answer->json, "released " + CountOfSnapshots(answer->released));
+  WarnOfUnanswered(context, answer->unanswered, "it may keep snapshots until they expire");
   return kExitOk;
 }
 
@@ -82,7 +84,7 @@ int ReleaseSnapshots(Context& context, const std::vector<std::string>& texts) {
     if (result.code != Errc::kOk) return context.Fail(detail::ToError(result));
   }
   return context.ShowDone(json::object{{"released", ids.size()}},
-                          "released " + CountOfSnapshots(static_cast<double>(ids.size())));
+                          "released " + CountOfSnapshots(ids.size()));
 }
 
 }  // namespace

@@ -4,27 +4,31 @@
 
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "client/cli/commands/node_names.h"
 #include "client/cli/context.h"
+#include "kv/json/admin_store.h"
 
 namespace decree::cli {
 
 inline constexpr char kAdminSnapshots[] = "/v1/admin/snapshots";
 
-Table SnapshotTable(const json::array& snapshots);
-std::string CountOfSnapshots(double count);  // "2 snapshots"
+using SnapshotList = std::vector<admin::Snapshot>;
+
+Table SnapshotTable(const SnapshotList& snapshots);
+std::string CountOfSnapshots(std::uint64_t count);  // "2 snapshots"
 
 // Those that end if one of the nodes stops.
-json::array SnapshotsOn(Context& context, const NodeIds& nodes);
+SnapshotList SnapshotsOn(Context& context, const NodeIds& nodes);
 // Those that keep a compaction from freeing space. `shard` is empty for all shards.
-json::array SnapshotsWithOldData(Context& context, const std::string& shard);
+SnapshotList SnapshotsWithOldData(Context& context, const std::string& shard);
 
 // These three do nothing if there is no snapshot.
-void AddSnapshots(json::value& answer, const json::array& snapshots);
+void AddSnapshots(json::value& answer, const SnapshotList& snapshots);
 // Prints "warning: EFFECT 2 snapshots:" and the oldest of them to standard error.
-void WarnOfSnapshots(Context& context, const json::array& snapshots, const std::string& effect);
-void WarnOfStop(Context& context, const NodeIds& nodes, const json::array& snapshots);
+void WarnOfSnapshots(Context& context, const SnapshotList& snapshots, const std::string& effect);
+void WarnOfStop(Context& context, const NodeIds& nodes, const SnapshotList& snapshots);
 
 struct NodeChange {
   std::string target;

@@ -9,6 +9,7 @@
 
 #include "client/cli/commands/admin_poll.h"
 #include "client/cli/interrupt.h"
+#include "kv/json/admin_moves.h"
 
 namespace decree::cli {
 namespace {
@@ -20,9 +21,7 @@ constexpr auto kSplitRefusalGrace = std::chrono::seconds(3);
 // more.
 constexpr int kSplitsPerCompaction = 2;
 
-bool IsCleaningUp(const json::value& shard) {
-  return At(shard, "sweeping") == true || At(shard, "compacting") == true;
-}
+bool IsCleaningUp(const admin::Shard& shard) { return shard.sweeping || shard.compacting; }
 
 class SplitRun {
  public:
@@ -32,17 +31,17 @@ class SplitRun {
   Status Run() {
     while (!Interrupted()) {
       const auto began = PollClock::now();
-      const Result<json::value> listed = PollAdmin(context_, "/v1/admin/shards");
+      const auto listed = PollAdmin<admin::Shards>(context_, "/v1/admin/shards");
       if (!listed) return listed.error();
-      const json::array& shards = List(*listed, "shards");
+      const std::vector<admin::Shard>& shards = listed->shards;
       shards_ = shards.size();
       if (shards_ >= options_.target && !options_.watch) return {};
       const std::vector<std::uint32_t> chosen = ChooseSplits(SizesOf(shards), options_.target);
-      const json::value* awaited = FindAwaited(shards, chosen);
+      const admin::Shard* awaited = FindAwaited(shards, chosen);
       if (awaited == nullptr && chosen.empty()) return {};
       if (awaited != nullptr) {
-        const bool led = !At(*awaited, "leader").is_null();
-        Show("waiting for shard " + Field(*awaited, "id") +
+        const bool led = awaited->leader.has_value();
+        Show("waiting for shard " + CellText(awaited->id) +
              (led ? " to remove the keys of its other half" : " to report a leader"));
       } else if (Status round = SplitAll(chosen); !round) {
         return round;
@@ -65,14 +64,14 @@ class SplitRun {
     int uncompacted_splits = 0;
   };
 
-  std::vector<ShardSize> SizesOf(const json::array& shards) const {
+  std::vector<ShardSize> SizesOf(const std::vector<admin::Shard>& shards) const {
     std::vector<ShardSize> sizes;
-    for (const json::value& shard : shards) {
-      const auto id = static_cast<std::uint32_t>(Number(shard, "id"));
+    for (const admin::Shard& shard : shards) {
+      const std::uint32_t id = shard.id.value;
       const auto half = halves_.find(id);
-      const bool estimated = half != halves_.end() && At(shard, "sweeping") == true;
-      sizes.push_back({id, static_cast<Depth>(Number(shard, "depth")),
-                       estimated ? half->second.bytes : Number(shard, "bytes"),
+      const bool estimated = half != halves_.end() && shard.sweeping;
+      sizes.push_back({id, static_cast<Depth>(shard.depth.value_or(0)),
+                       estimated ? half->second.bytes : static_cast<double>(shard.bytes),
                        half != halves_.end()});
     }
     return sizes;
@@ -80,16 +79,16 @@ class SplitRun {
 
   // A half splits again at once only if all unfinished halves do. Otherwise the choice among them
   // needs their exact sizes. Null: there is nothing to wait for.
-  const json::value* FindAwaited(const json::array& shards,
-                                 const std::vector<std::uint32_t>& chosen) {
-    for (const json::value& shard : shards) {
-      const auto id = static_cast<std::uint32_t>(Number(shard, "id"));
+  const admin::Shard* FindAwaited(const std::vector<admin::Shard>& shards,
+                                  const std::vector<std::uint32_t>& chosen) {
+    for (const admin::Shard& shard : shards) {
+      const std::uint32_t id = shard.id.value;
       const auto half = halves_.find(id);
       const bool is_chosen = std::ranges::count(chosen, id) > 0;
       if (half == halves_.end()) {
         if (IsCleaningUp(shard) && (is_chosen || chosen.empty())) return &shard;
       } else if (!IsCleaningUp(shard)) {
-        half->second = {Number(shard, "bytes"), 0};
+        half->second = {static_cast<double>(shard.bytes), 0};
       } else if (!is_chosen || half->second.uncompacted_splits >= kSplitsPerCompaction) {
         return &shard;
       }
@@ -100,9 +99,9 @@ class SplitRun {
   Status SplitAll(const std::vector<std::uint32_t>& chosen) {
     for (std::size_t next = 0; next < chosen.size();) {
       // The planner or another operator may be splitting too.
-      const Result<json::value> cluster = PollAdmin(context_, "/v1/admin/cluster");
+      const auto cluster = PollAdmin<admin::Cluster>(context_, "/v1/admin/cluster");
       if (!cluster) return cluster.error();
-      if (Number(*cluster, "shards") != static_cast<double>(shards_)) return {};
+      if (cluster->shards != shards_) return {};
       const Result<std::string> move = Start(chosen[next]);
       if (!move) return move.error();
       if (move->empty()) {
@@ -123,13 +122,11 @@ class SplitRun {
         context_.db().Admin("POST", "/v1/admin/shards/" + std::to_string(shard) + ":split",
                             JsonText(request), context_.timeout());
     if (!reply && !IsTemporary(reply.error())) return reply.error();
-    boost::system::error_code ignored;
-    const json::value body = json::parse(reply ? reply->body : "", ignored);
     if (reply && (reply->status < 400 || reply->status == 409)) {
       refused_since_.reset();
-      Show(reply->status < 400 ? "splitting " + name
-                               : "waiting: " + Printable(Field(body, "detail")));
-      return reply->status < 400 ? Field(body, "id") : "";
+      const auto move = bulk::ParseAnswer<admin::Move>(reply);
+      Show(move ? "splitting " + name : "waiting: " + Printable(move.error().detail()));
+      return move ? CellText(move->id) : "";
     }
     if (!refused_since_) refused_since_ = PollClock::now();
     const bool temporary = !reply || reply->status >= 503;
@@ -145,26 +142,25 @@ class SplitRun {
   Status AwaitEnd(const std::string& id) {
     while (true) {
       const auto began = PollClock::now();
-      const Result<json::value> move = PollAdmin(context_, "/v1/admin/moves/" + id);
+      const auto move = PollAdmin<admin::Move>(context_, "/v1/admin/moves/" + id);
       if (!move) return move.error();
-      if (Field(*move, "stage") == "rolled_back") {
+      if (move->ended() && !move->done()) {
         return Error(Errc::kImpossible,
-                     "the split of shard " + Field(*move, "shard") +
-                         " was rolled back: " + DisplayField(*move, "error", Format::kTable));
+                     "the split of shard " + CellText(move->shard) +
+                         " was rolled back: " + WordedCell(move->error, move->error_text));
       }
-      if (Field(*move, "stage") == "done") {
-        Half& lower = halves_
-                          .try_emplace(static_cast<std::uint32_t>(Number(*move, "shard")),
-                                       Half{Number(*move, "bytes_total")})
-                          .first->second;
+      if (move->done()) {
+        Half& lower =
+            halves_.try_emplace(move->shard.value, Half{static_cast<double>(move->bytes_total)})
+                .first->second;
         lower = {lower.bytes / 2, lower.uncompacted_splits + 1};
-        halves_[static_cast<std::uint32_t>(Number(*move, "child"))] = lower;
+        halves_[move->child.value_or(ShardId()).value] = lower;
         ++shards_;
-        moves_.push_back(At(*move, "id"));
+        moves_.emplace_back(move->id);
         return {};
       }
-      if (!At(*move, "error").is_null()) {
-        Show("move " + id + ": " + Printable(DisplayField(*move, "error", Format::kTable)));
+      if (move->error) {
+        Show("move " + id + ": " + Printable(WordedCell(move->error, move->error_text)));
       }
       PauseAfterPoll(began, kSplitPollInterval);
     }
@@ -223,11 +219,7 @@ int SplitTo(Context& context, const SplitToOptions& options) {
     return context.FailWith(kExitInterrupted, "interrupted; only a running split continues",
                             "to split further, run the command again");
   }
-  if (const std::optional<AdminReply>& refusal = run.refusal()) {
-    int exit = kExitOk;
-    context.AdminAnswer(*refusal, &exit);
-    return exit;
-  }
+  if (const std::optional<AdminReply>& refusal = run.refusal()) return context.FailWith(*refusal);
   if (!done) return context.Fail(done.error());
   if (context.json_wanted()) {
     return context.Show(json::object{{"shards", run.shards()}, {"moves", run.moves()}}, {});

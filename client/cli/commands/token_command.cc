@@ -3,6 +3,7 @@
 #include "client/cli/auth_file.h"
 #include "client/cli/context.h"
 #include "kv/auth/token.h"
+#include "kv/json/admin_store.h"
 #include "kv/text/token_file.h"
 
 namespace decree::cli {
@@ -44,27 +45,27 @@ int AddTokenFor(Context& context, const TokenArgs& args) {
   json::object asked{{"role", args.role}};
   if (!args.prefix.empty()) asked["prefix"] = args.prefix;
   asked["hash"] = ToText(entry.hash);
-  auto answer = context.Admin("PUT", kTokens + ("/" + args.name), asked, &exit);
-  if (!answer || !answer->is_object()) return exit;
+  auto answer = context.Admin<admin::Token>("PUT", kTokens + ("/" + args.name), asked, &exit);
+  if (!answer) return exit;
   if (context.json_wanted()) {
-    answer->get_object()["token"] = token;
-    context.out << JsonText(*answer) << '\n';
+    answer->json.as_object().emplace("token", token);
+    context.out << JsonText(answer->json) << '\n';
     return kExitOk;
   }
   context.out << token << '\n';
-  if (answer->get_object().contains("note")) context.err << Field(*answer, "note") << '\n';
+  if (answer->note) context.err << *answer->note << '\n';
   return kExitOk;
 }
 
 int ListTokens(Context& context) {
   int exit = kExitOk;
-  const auto tokens = context.AdminGet(kTokens, &exit);
+  const auto tokens = context.AdminGet<admin::Tokens>(kTokens, &exit);
   if (!tokens) return exit;
   Table table{{"NAME", "ROLE", "PREFIX"}, {}, "The cluster stores no tokens."};
-  for (const json::value& token : List(*tokens, "tokens")) {
-    table.rows.push_back({Field(token, "name"), Field(token, "role"), Field(token, "prefix")});
+  for (const admin::Token& token : tokens->tokens) {
+    table.rows.push_back({token.name, token.role, CellText(token.prefix)});
   }
-  return context.Show(*tokens, table);
+  return context.Show(tokens->json, table);
 }
 
 // A path: a name with a slash or a colon in it would be another one.

@@ -9,20 +9,21 @@ namespace {
 
 int FinalizeUpgrade(Context& context) {
   int exit = kExitOk;
-  const auto cluster = context.AdminGet("/v1/admin/cluster", &exit);
+  const auto cluster = context.AdminGet<admin::Cluster>("/v1/admin/cluster", &exit);
   if (!cluster) return exit;
-  const auto answer = context.Admin("POST", "/v1/admin/upgrade:finalize", json::value(), &exit);
+  const auto answer =
+      context.Admin<admin::Upgrade>("POST", "/v1/admin/upgrade:finalize", json::value(), &exit);
   if (!answer) return exit;
   // An older placement leader knows no level above its own, and reports success.
-  if (Number(*answer, "format_level") < kNewestFormatLevel) {
+  if (answer->format_level < kNewestFormatLevel) {
     return context.FailWith(kExitError,
-                            "node " + Field(*cluster, "leader") + " supports only format level " +
-                                Field(*answer, "format_level"),
+                            "node " + CellText(cluster->leader) + " supports only format level " +
+                                CellText(answer->format_level),
                             "upgrade all nodes first");
   }
-  if (context.json_wanted()) return context.Show(*answer, {});
-  const std::string level = Field(*answer, "format_level");
-  const std::string before = Field(*answer, "previous_format_level");
+  if (context.json_wanted()) return context.Show(answer->json, {});
+  const std::string level = CellText(answer->format_level);
+  const std::string before = CellText(answer->previous_format_level);
   if (level == before) {
     context.out << "the format level is already " << level << ", the newest\n";
   } else {

@@ -9,4 +9,17 @@ namespace decree::cli {
 // that somebody still knows of can be reached. Returns the exit status.
 int ReportUnreachable(Context& context, const Error& error);
 
+// As Context::AdminGet, with that report if no placement leader answers.
+template <class Resource>
+std::optional<Parsed<Resource>> AskPlacementLeader(Context& context, const char* target,
+                                                   int* exit) {
+  const auto reply = context.db().Admin("GET", target, {}, context.timeout());
+  if ((reply ? ExitOfStatus(reply->status) : ExitOf(reply.error().code())) != kExitUnreachable) {
+    return context.AdminAnswer<Resource>(reply, exit);
+  }
+  *exit = ReportUnreachable(
+      context, reply ? Error(Errc::kUnavailable, bulk::ProblemOf(*reply).detail) : reply.error());
+  return std::nullopt;
+}
+
 }  // namespace decree::cli

@@ -59,6 +59,7 @@ struct ClusterStatus {
   std::optional<ScheduledBackupInfo> backup{};  // NOLINT(*-redundant-member-init): may be left out
   // `restore_if_new` keeps them closed.
   std::vector<std::uint32_t> nodes_awaiting_restore{};  // NOLINT(*-redundant-member-init): likewise
+  std::uint32_t shards_unavailable = 0;                 // their usable voters are no majority
 };
 
 }  // namespace decree

@@ -149,6 +149,7 @@ class Node {
   // kDeadlineExceeded: it is still running.
   Status WaitForMove(std::uint64_t move, std::chrono::milliseconds timeout);
   // Moves everything off a node, and lets it take replicas again. Returns once that is decided.
+  // kConflict: the cluster would no longer survive the loss of any one zone.
   Status Drain(std::uint32_t node);
   Status Undrain(std::uint32_t node);
   // Drains this node and removes it from its cluster, also while other nodes leave. Its clients'

@@ -6,6 +6,7 @@
 
 #include "kv/text/token_file.h"
 #include "kv/text/whole_text.h"
+#include "server/net/throttled_log.h"
 
 namespace decree::net {
 namespace {
@@ -30,7 +31,8 @@ Result<std::vector<TokenEntry>> ReadTokens(const std::string& path) {
 }  // namespace
 
 Result<std::unique_ptr<Guard>> Guard::Open(TlsFiles tls, std::string auth_file, LogSink log) {
-  std::unique_ptr<Guard> guard(new Guard(std::move(tls), std::move(auth_file), std::move(log)));
+  std::unique_ptr<Guard> guard(
+      new Guard(std::move(tls), std::move(auth_file), Throttled(std::move(log))));
   if (const Status read = guard->Reload(); !read) return read.error();
   return guard;
 }
@@ -139,11 +141,6 @@ bool Guard::StillAdmits(Pass& pass) const {
   if (!pass.token) return true;
   const auto access = With(*pass.token);
   return access && access->role != Role::kNone && access->prefix == pass.prefix;
-}
-
-bool Guard::NoteStranger(const std::string& address) {
-  std::lock_guard lock(mutex_);
-  return handshakes_.Count(address, Now()) <= FailureLimit::kAllowed;
 }
 
 bool Guard::NoteUnknown(const Visitor& visitor) {

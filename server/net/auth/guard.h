@@ -81,9 +81,6 @@ class Guard {
   // Notes that an unknown token was shown. False: so many were, from that address, that the next
   // ones are not worth an answer.
   bool NoteUnknown(const Visitor& visitor);
-  // Notes that somebody did not get through a handshake. False: so many did not, from that address,
-  // that the log is spared the next ones.
-  bool NoteStranger(const std::string& address);
   // Grows when tokens change: what one of them allows may be something else.
   std::uint64_t generation() const { return generation_.load(std::memory_order_relaxed); }
 
@@ -107,7 +104,6 @@ class Guard {
   std::optional<std::vector<TokenEntry>> of_cluster_;  // none: not heard of yet
   std::map<TokenHash, Access> tokens_;                 // both
   FailureLimit failures_;                              // unknown tokens
-  FailureLimit handshakes_;                            // without an end
 };
 
 }  // namespace decree::net

@@ -304,6 +304,8 @@ void Add(Text& text, const node::NodeFigures::Placement& placement) {
   text.Gauge("decree_nodes", "Nodes in the cluster, excluding removed nodes.", cluster.nodes_total);
   text.Gauge("decree_shards_healthy", "Shards with a leader and all voters live.",
              cluster.shards_healthy);
+  text.Gauge("decree_shards_unavailable", "Shards whose usable voters are no majority.",
+             cluster.shards_unavailable);
   text.Gauge("decree_shards_under_replicated", "Shards with fewer live voters than the target.",
              cluster.shards_under_replicated);
   text.Gauge("decree_shards_leaderless", "Shards without a leader.", cluster.shards_leaderless);

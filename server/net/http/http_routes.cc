@@ -1,6 +1,7 @@
 #include "server/net/http/http_routes.h"
 
 #include <algorithm>
+#include <array>
 #include <boost/beast/core/string.hpp>
 #include <utility>
 
@@ -132,18 +133,19 @@ bool IsKvVerb(const HttpRequest& request) {
   return request.safe() || request.verb == Verb::kPut || request.verb == Verb::kDelete;
 }
 
-// Returns the number of no operation.
-std::uint64_t Refuse(const HttpDone& done, HttpResponse response) {
+using Cancellable = HttpRoutes::Cancellable;
+
+Cancellable Answer(const HttpDone& done, HttpResponse response) {
   done(std::move(response));
-  return 0;
+  return HttpRoutes::kNothingToCancel;
 }
 
 // Returns its number if it may outlast the default timeout.
-std::uint64_t Operate(NodeDoor& door, std::size_t worker, Operation&& operation,
-                      OperationCallback done) {
+Cancellable Operate(NodeDoor& door, std::size_t worker, Operation&& operation,
+                    OperationCallback done) {
   const bool long_running = operation.timeout > kDefaultTimeout;
   const std::uint64_t number = door.Operate(worker, std::move(operation), std::move(done));
-  return long_running ? number : 0;
+  return long_running ? number : HttpRoutes::kNothingToCancel;
 }
 
 }  // namespace
@@ -176,50 +178,103 @@ HttpRoutes::HttpRoutes(Runtime& runtime, NodeDoor& door)
   }
 }
 
-std::uint64_t HttpRoutes::Handle(std::size_t worker, HttpRequest&& request, HttpDone done) {
-  if (auto wrong = WrongCluster(request, door_)) return Refuse(done, Signed(std::move(*wrong)));
-  if (auto wrong = WrongEncoding(request)) return Refuse(done, Signed(std::move(*wrong)));
-  const auto target = ParseTarget(request.target);
-  const std::string_view path = target ? std::string_view(target->path) : std::string_view();
-  if (target && !WrongPort(request.part, path)) {
-    if (const std::string_view why = door_.WhyRefusesClients(); !why.empty() && IsData(path)) {
-      return Refuse(done, Signed(ErrorResponse(Errc::kUnavailable, std::string(why))));
-    }
-    if (path.starts_with(kKvPrefix)) return Key(worker, request, *target, std::move(done));
-    if (path == kScanPath) return Scan(worker, request, *target, Signing(std::move(done)));
-    if (path == kBatchPath) return Batch(worker, request, *target, Signing(std::move(done)));
-    if (path == kVersionsPath) return Versions(worker, request, *target, Signing(std::move(done)));
-    if (IsSnapshotPath(path)) return Snapshot(worker, request, *target, Signing(std::move(done)));
-  }
-  Route(worker, request, target, std::move(done));
-  return 0;
+struct HttpRoutes::Route {
+  enum Trait : std::uint8_t {
+    kPrefix = 1,    // it also takes every longer path
+    kReadOnly = 2,  // it takes only GET and HEAD
+    kSigned = 4,    // the answer gets Decree-Node
+  };
+  std::string_view path;
+  Handler HttpRoutes::* handler;
+  unsigned traits = 0;
+};
+
+// The first match counts. A key signs its own answers, which spares it an allocation.
+const HttpRoutes::Route* HttpRoutes::FindRoute(std::string_view path) {
+  using enum Route::Trait;
+  static constexpr auto kRoutes = std::to_array<Route>({
+      {kKvPrefix, &HttpRoutes::Key, kPrefix},
+      {kScanPath, &HttpRoutes::Scan, kSigned},
+      {kBatchPath, &HttpRoutes::Batch, kSigned},
+      {kVersionsPath, &HttpRoutes::Versions, kSigned},
+      {kSnapshotsPath, &HttpRoutes::Snapshot, kSigned},
+      {"/v1/snapshots/", &HttpRoutes::Snapshot, kPrefix | kSigned},
+      {kWatchPath, &HttpRoutes::Watch, kReadOnly | kSigned},
+      {kSessionsPath, &HttpRoutes::Session, kSigned},
+      {kEventsPath, &HttpRoutes::Events, kReadOnly},
+      {kAdminPrefix, &HttpRoutes::Admin, kPrefix},
+      {"/", &HttpRoutes::Ui},
+      {"/ui", &HttpRoutes::Ui},
+      {kUiPrefix, &HttpRoutes::Ui, kPrefix},
+      {"/livez", &HttpRoutes::Live, kReadOnly},
+      {"/readyz", &HttpRoutes::Ready, kReadOnly},
+      {"/metrics", &HttpRoutes::Metrics, kReadOnly},
+      {"/openapi.json", &HttpRoutes::OpenApi, kReadOnly},
+      {"/version", &HttpRoutes::Version, kReadOnly},
+  });
+  const auto* const found = std::ranges::find_if(kRoutes, [path](const Route& route) {
+    return (route.traits & kPrefix) != 0 ? path.starts_with(route.path) : path == route.path;
+  });
+  return found == kRoutes.end() ? nullptr : found;
 }
 
-void HttpRoutes::Route(std::size_t worker, HttpRequest& request, const Result<Target>& target,
-                       HttpDone done) {
-  if (!target) return done(BadRequest(target.error().detail()));
+Cancellable HttpRoutes::Handle(std::size_t worker, HttpRequest&& request, HttpDone done) {
+  if (auto wrong = WrongCluster(request, door_)) return Answer(done, Signed(std::move(*wrong)));
+  if (auto wrong = WrongEncoding(request)) return Answer(done, Signed(std::move(*wrong)));
+  const auto target = ParseTarget(request.target);
+  if (!target) return Answer(done, BadRequest(target.error().detail()));
   const std::string_view path = target->path;
-  if (auto wrong = WrongPort(request.part, path)) return done(std::move(*wrong));
-  if (path == kWatchPath) return Watch(worker, request, *target, Signing(std::move(done)));
-  if (path == kSessionsPath) {
-    return done(Signed(SessionsOf(worker, request).Create(request, *target)));
+  if (auto wrong = WrongPort(request.part, path)) return Answer(done, std::move(*wrong));
+  if (const std::string_view why = door_.WhyRefusesClients(); !why.empty() && IsData(path)) {
+    return Answer(done, Signed(ErrorResponse(Errc::kUnavailable, std::string(why))));
   }
-  if (path == kEventsPath) return Events(worker, request, *target, done);
-  if (path.starts_with(kAdminPrefix)) return Admin(worker, request, *target, done);
-  if (IsUi(path)) return done(UiResponse(request, path));
-  const bool known = path == "/livez" || path == "/readyz" || path == "/version" ||
-                     path == "/metrics" || path == "/openapi.json";
-  if (!known) return done(NotFoundRoute(path));
-  if (!request.safe()) return done(MethodNotAllowed(request.method, "GET, HEAD"));
-  if (path == "/livez") return done(Text("ok\n", "text/plain"));
-  if (path == "/readyz") return ServeReady(door_, runtime_.executor(worker), *target, done);
-  if (path == "/metrics") {
-    return metrics_.Tell(worker, [done = std::move(done)](std::string page) {
-      done(Text(std::move(page), "text/plain; version=0.0.4"));
-    });
+  const Route* route = FindRoute(path);
+  if (route == nullptr) return Answer(done, NotFoundRoute(path));
+  if ((route->traits & Route::kSigned) != 0) done = Signing(std::move(done));
+  if ((route->traits & Route::kReadOnly) != 0 && !request.safe()) {
+    return Answer(done, MethodNotAllowed(request.method, "GET, HEAD"));
   }
-  if (path == "/openapi.json") return done(Text(std::string(kOpenApi), "application/json"));
-  done(Text("{\"program\":\"decreed\",\"version\":\"" DECREE_VERSION "\"}\n", "application/json"));
+  return (this->*route->handler)(worker, request, *target, std::move(done));
+}
+
+Cancellable HttpRoutes::Session(std::size_t worker, HttpRequest& request, const Target& target,
+                                HttpDone&& done) {
+  return Answer(done, SessionsOf(worker, request).Create(request, target));
+}
+
+Cancellable HttpRoutes::Ui(std::size_t /*worker*/, HttpRequest& request, const Target& target,
+                           HttpDone&& done) {
+  return Answer(done, UiResponse(request, target.path));
+}
+
+Cancellable HttpRoutes::Live(std::size_t /*worker*/, HttpRequest& /*request*/,
+                             const Target& /*target*/, HttpDone&& done) {
+  return Answer(done, Text("ok\n", "text/plain"));
+}
+
+Cancellable HttpRoutes::Ready(std::size_t worker, HttpRequest& /*request*/, const Target& target,
+                              HttpDone&& done) {
+  ServeReady(door_, runtime_.executor(worker), target, done);
+  return kNothingToCancel;
+}
+
+Cancellable HttpRoutes::Metrics(std::size_t worker, HttpRequest& /*request*/,
+                                const Target& /*target*/, HttpDone&& done) {
+  metrics_.Tell(worker, [done = std::move(done)](std::string page) {
+    done(Text(std::move(page), "text/plain; version=0.0.4"));
+  });
+  return kNothingToCancel;
+}
+
+Cancellable HttpRoutes::OpenApi(std::size_t /*worker*/, HttpRequest& /*request*/,
+                                const Target& /*target*/, HttpDone&& done) {
+  return Answer(done, Text(std::string(kOpenApi), "application/json"));
+}
+
+Cancellable HttpRoutes::Version(std::size_t /*worker*/, HttpRequest& /*request*/,
+                                const Target& /*target*/, HttpDone&& done) {
+  const char* const body = "{\"program\":\"decreed\",\"version\":\"" DECREE_VERSION "\"}\n";
+  return Answer(done, Text(body, "application/json"));
 }
 
 HttpSessions HttpRoutes::SessionsOf(std::size_t worker, const HttpRequest& request) const {
@@ -241,9 +296,9 @@ HttpDone HttpRoutes::Signing(HttpDone done) const {
   };
 }
 
-std::uint64_t HttpRoutes::Key(std::size_t worker, HttpRequest& request, const Target& target,
-                              HttpDone&& done) {
-  const auto refuse = [&](HttpResponse why) { return Refuse(done, Signed(std::move(why))); };
+Cancellable HttpRoutes::Key(std::size_t worker, HttpRequest& request, const Target& target,
+                            HttpDone&& done) {
+  const auto refuse = [&](HttpResponse why) { return Answer(done, Signed(std::move(why))); };
   if (!IsKvVerb(request)) return refuse(MethodNotAllowed(request.method, kKvAllow));
   if (request.too_large) {
     return refuse(ErrorResponse(Errc::kTooLarge, "the value exceeds the limit of 1 MiB"));
@@ -268,8 +323,8 @@ std::uint64_t HttpRoutes::Key(std::size_t worker, HttpRequest& request, const Ta
   return RunKey(worker, sessions, *std::move(kv), std::move(operation), std::move(done));
 }
 
-std::uint64_t HttpRoutes::RunKey(std::size_t worker, const HttpSessions& sessions, KvRequest&& kv,
-                                 Operation&& operation, HttpDone&& done) {
+Cancellable HttpRoutes::RunKey(std::size_t worker, const HttpSessions& sessions, KvRequest&& kv,
+                               Operation&& operation, HttpDone&& done) {
   Executor& executor = runtime_.executor(worker);
   auto respond = [this, worker, sessions, begun = executor.Now(), &executor, kv = std::move(kv),
                   done = std::move(done)](OperationResult&& result) mutable {
@@ -286,18 +341,18 @@ std::uint64_t HttpRoutes::RunKey(std::size_t worker, const HttpSessions& session
   std::optional<OperationResult> leased = door_.TryRead(worker, operation);
   if (!leased) return Operate(door_, worker, std::move(operation), std::move(respond));
   respond(*std::move(leased));
-  return 0;
+  return kNothingToCancel;
 }
 
-std::uint64_t HttpRoutes::Scan(std::size_t worker, const HttpRequest& request, const Target& target,
-                               HttpDone done) {
-  if (auto wrong = WrongRangeRequest(request)) return Refuse(done, std::move(*wrong));
+Cancellable HttpRoutes::Scan(std::size_t worker, HttpRequest& request, const Target& target,
+                             HttpDone&& done) {
+  if (auto wrong = WrongRangeRequest(request)) return Answer(done, std::move(*wrong));
   auto query = request.safe() ? ParseScanQuery(target) : ParseDeleteQuery(target);
   if (!query) {
-    return Refuse(done, ToResponse({400, ErrcName(query.error().code()), query.error().detail()}));
+    return Answer(done, ToResponse({400, ErrcName(query.error().code()), query.error().detail()}));
   }
   if (!Narrow(request.only_prefix, &query->range.prefix)) {
-    return Refuse(done, OutsideThePrefix(request.only_prefix));
+    return Answer(done, OutsideThePrefix(request.only_prefix));
   }
   done = Compressing(runtime_.executor(worker), request.accept_encoding, std::move(done));
   Operation operation = ToOperation(*query);
@@ -309,14 +364,14 @@ std::uint64_t HttpRoutes::Scan(std::size_t worker, const HttpRequest& request, c
       });
 }
 
-std::uint64_t HttpRoutes::Snapshot(std::size_t worker, const HttpRequest& request,
-                                   const Target& target, HttpDone done) {
+Cancellable HttpRoutes::Snapshot(std::size_t worker, HttpRequest& request, const Target& target,
+                                 HttpDone&& done) {
   Operation operation;
   if (auto wrong = ParseSnapshotRequest(request, target, &operation)) {
-    return Refuse(done, std::move(*wrong));
+    return Answer(done, std::move(*wrong));
   }
   if (!operation.key.starts_with(request.only_prefix)) {
-    return Refuse(done, OutsideThePrefix(request.only_prefix));
+    return Answer(done, OutsideThePrefix(request.only_prefix));
   }
   return Operate(door_, worker, std::move(operation),
                  [done = std::move(done)](const OperationResult& result) {
@@ -324,76 +379,79 @@ std::uint64_t HttpRoutes::Snapshot(std::size_t worker, const HttpRequest& reques
                  });
 }
 
-std::uint64_t HttpRoutes::Versions(std::size_t worker, const HttpRequest& request,
-                                   const Target& target, HttpDone done) {
+Cancellable HttpRoutes::Versions(std::size_t worker, HttpRequest& request, const Target& target,
+                                 HttpDone&& done) {
   Operation operation;
   if (auto wrong = ParseVersionsRequest(request, target, &operation)) {
-    return Refuse(done, std::move(*wrong));
+    return Answer(done, std::move(*wrong));
   }
   return door_.Operate(
       worker, std::move(operation),
       [done = std::move(done)](OperationResult&& result) { done(VersionsResponse(result)); });
 }
 
-void HttpRoutes::Watch(std::size_t worker, const HttpRequest& request, const Target& target,
-                       HttpDone done) {
-  if (!request.safe()) return done(MethodNotAllowed(request.method, "GET, HEAD"));
+Cancellable HttpRoutes::Watch(std::size_t worker, HttpRequest& request, const Target& target,
+                              HttpDone&& done) {
   auto query = ParseWatchQuery(request, target);
   if (!query) {
-    return done(ToResponse({400, ErrcName(query.error().code()), query.error().detail()}));
+    return Answer(done, ToResponse({400, ErrcName(query.error().code()), query.error().detail()}));
   }
   WatchScope& scope = query->scope;
   const bool allowed = scope.kind == WatchScope::Kind::kKey
                            ? scope.text.starts_with(request.only_prefix)
                            : Narrow(request.only_prefix, &scope.text);
-  if (!allowed) return done(OutsideThePrefix(request.only_prefix));
+  if (!allowed) return Answer(done, OutsideThePrefix(request.only_prefix));
   std::make_shared<HttpWatch>(door_, worker, std::move(*query), std::move(done))->Run();
+  return kNothingToCancel;
 }
 
-void HttpRoutes::Events(std::size_t worker, const HttpRequest& request, const Target& target,
-                        const HttpDone& done) {
-  if (!request.safe()) return done(MethodNotAllowed(request.method, "GET, HEAD"));
-  if (!target.query.empty()) return done(BadRequest("this route accepts no query parameters"));
+Cancellable HttpRoutes::Events(std::size_t worker, HttpRequest& /*request*/, const Target& target,
+                               HttpDone&& done) {
+  if (!target.query.empty())
+    return Answer(done, BadRequest("this route accepts no query parameters"));
   const auto& viewers = viewers_[worker];
   if (*viewers >= kMaxViewers) {
-    return done(ErrorResponse(
-        Errc::kBusy, "too many event streams on this node; retry later or use another node"));
+    return Answer(
+        done,
+        ErrorResponse(Errc::kBusy,
+                      "too many event streams on this node; retry later or use another node"));
   }
   HttpResponse response = EventStreamResponse();
   response.stream = std::make_shared<HttpEvents>(runtime_.executor(worker), door_, viewers);
   done(std::move(response));
+  return kNothingToCancel;
 }
 
-std::uint64_t HttpRoutes::Batch(std::size_t worker, HttpRequest& request, const Target& target,
-                                HttpDone done) {
-  if (request.verb != Verb::kPost) return Refuse(done, MethodNotAllowed(request.method, "POST"));
+Cancellable HttpRoutes::Batch(std::size_t worker, HttpRequest& request, const Target& target,
+                              HttpDone&& done) {
+  if (request.verb != Verb::kPost) return Answer(done, MethodNotAllowed(request.method, "POST"));
   if (request.too_large) {
-    return Refuse(done, ErrorResponse(Errc::kTooLarge,
+    return Answer(done, ErrorResponse(Errc::kTooLarge,
                                       "the batch body exceeds the limit of 4 MiB; "
                                       "split the batch"));
   }
   if (!request.has_length) {
-    return Refuse(
+    return Answer(
         done, ToResponse({411, ErrcName(Errc::kInvalidArgument), "POST needs a Content-Length"}));
   }
-  if (auto wrong = WrongType(request)) return Refuse(done, std::move(*wrong));
-  if (auto wrong = WrongCondition(request)) return Refuse(done, std::move(*wrong));
+  if (auto wrong = WrongType(request)) return Answer(done, std::move(*wrong));
+  if (auto wrong = WrongCondition(request)) return Answer(done, std::move(*wrong));
   auto batch = ParseBatch(target, request.body);
   const bool writes = batch && std::ranges::any_of(batch->ops, Writes, &BatchOp::kind);
   // An idempotency key is stored, so it is a write too.
   if (request.read_only && (!batch || writes || request.idempotency_key)) {
-    return Refuse(done, NotAReadOnlyBatch(batch ? std::string() : batch.error().detail()));
+    return Answer(done, NotAReadOnlyBatch(batch ? std::string() : batch.error().detail()));
   }
-  if (!batch) return Refuse(done, ErrorResponse(batch.error().code(), batch.error().detail()));
+  if (!batch) return Answer(done, ErrorResponse(batch.error().code(), batch.error().detail()));
   if (const Status key = SetIdempotencyKey(request, &*batch); !key) {
-    return Refuse(done, BadRequest(key.error().detail()));
+    return Answer(done, BadRequest(key.error().detail()));
   }
   const HttpSessions sessions = SessionsOf(worker, request);
-  if (auto wrong = sessions.Attach(target, &*batch)) return Refuse(done, std::move(*wrong));
+  if (auto wrong = sessions.Attach(target, &*batch)) return Answer(done, std::move(*wrong));
   std::vector<BatchOpKind> kinds;
   for (const BatchOp& op : batch->ops) {
     if (!op.key.starts_with(request.only_prefix)) {
-      return Refuse(done, OutsideThePrefix(request.only_prefix));
+      return Answer(done, OutsideThePrefix(request.only_prefix));
     }
     kinds.push_back(op.kind);
   }
@@ -410,20 +468,21 @@ std::uint64_t HttpRoutes::Batch(std::size_t worker, HttpRequest& request, const 
 }
 
 // The node knows which resources there are and what they take: 404 and 405 are its answers.
-void HttpRoutes::Admin(std::size_t worker, HttpRequest& request, const Target& target,
-                       const HttpDone& done) {
+Cancellable HttpRoutes::Admin(std::size_t worker, HttpRequest& request, const Target& target,
+                              HttpDone&& done) {
   if (request.too_large) {
-    return done(ErrorResponse(Errc::kTooLarge, "the request body exceeds the limit of 1 MiB"));
+    return Answer(done,
+                  ErrorResponse(Errc::kTooLarge, "the request body exceeds the limit of 1 MiB"));
   }
-  if (auto wrong = WrongType(request)) return done(std::move(*wrong));
-  if (auto wrong = WrongCondition(request)) return done(std::move(*wrong));
+  if (auto wrong = WrongType(request)) return Answer(done, std::move(*wrong));
+  if (auto wrong = WrongCondition(request)) return Answer(done, std::move(*wrong));
   Result<Duration> timeout = kAdminTimeout;
   for (const auto& [name, value] : target.query) {
     if (name == "timeout") timeout = ParseTimeout(value);
-    if (!timeout) return done(BadRequest(timeout.error().detail()));
+    if (!timeout) return Answer(done, BadRequest(timeout.error().detail()));
   }
   Result<std::string> once = TakeIdempotencyKey(request);
-  if (!once) return done(BadRequest(once.error().detail()));
+  if (!once) return Answer(done, BadRequest(once.error().detail()));
   AdminRequest admin;
   admin.once = std::move(*once);
   admin.method = request.verb == Verb::kHead ? "GET" : request.method;
@@ -442,6 +501,7 @@ void HttpRoutes::Admin(std::size_t worker, HttpRequest& request, const Target& t
                   done(std::move(response));
                 });
               });
+  return kNothingToCancel;
 }
 
 }  // namespace decree::net

@@ -24,32 +24,27 @@ class HttpRoutes {
  public:
   HttpRoutes(Runtime& runtime, NodeDoor& door);
 
-  // On that worker; `done` comes on it too, perhaps inside the call. Returns a number for Cancel if
-  // the request can take longer than the default timeout; otherwise 0.
-  std::uint64_t Handle(std::size_t worker, HttpRequest&& request, HttpDone done);
+  // What Cancel takes, if a request can outlast the default timeout.
+  using Cancellable = std::uint64_t;
+  static constexpr Cancellable kNothingToCancel = 0;
+
+  // On that worker; `done` comes on it too, perhaps inside the call.
+  Cancellable Handle(std::size_t worker, HttpRequest&& request, HttpDone done);
   void Cancel(std::size_t worker, std::uint64_t operation) { door_.Cancel(worker, operation); }
   MetricsPage& metrics() { return metrics_; }
   ClusterId cluster() const { return door_.cluster(); }
   StoreStatus store() const { return door_.store(); }
 
  private:
-  void Route(std::size_t worker, HttpRequest& request, const Result<Target>& target, HttpDone done);
-  std::uint64_t Key(std::size_t worker, HttpRequest& request, const Target& target,
-                    HttpDone&& done);
-  std::uint64_t RunKey(std::size_t worker, const HttpSessions& sessions, KvRequest&& kv,
-                       Operation&& operation, HttpDone&& done);
-  std::uint64_t Scan(std::size_t worker, const HttpRequest& request, const Target& target,
-                     HttpDone done);
-  std::uint64_t Snapshot(std::size_t worker, const HttpRequest& request, const Target& target,
-                         HttpDone done);
-  std::uint64_t Versions(std::size_t worker, const HttpRequest& request, const Target& target,
-                         HttpDone done);
-  void Watch(std::size_t worker, const HttpRequest& request, const Target& target, HttpDone done);
-  std::uint64_t Batch(std::size_t worker, HttpRequest& request, const Target& target,
-                      HttpDone done);
-  void Events(std::size_t worker, const HttpRequest& request, const Target& target,
-              const HttpDone& done);
-  void Admin(std::size_t worker, HttpRequest& request, const Target& target, const HttpDone& done);
+  using Handler = Cancellable(std::size_t worker, HttpRequest& request, const Target& target,
+                              HttpDone&& done);
+  struct Route;
+  static const Route* FindRoute(std::string_view path);
+
+  Handler Key, Scan, Batch, Versions, Snapshot, Watch, Session, Events, Admin, Ui;
+  Handler Live, Ready, Metrics, OpenApi, Version;
+  Cancellable RunKey(std::size_t worker, const HttpSessions& sessions, KvRequest&& kv,
+                     Operation&& operation, HttpDone&& done);
   HttpSessions SessionsOf(std::size_t worker, const HttpRequest& request) const;
   HttpResponse Signed(HttpResponse response) const;
   HttpDone Signing(HttpDone done) const;

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "server/net/rpc/native_session.h"
+#include "server/net/throttled_log.h"
 
 namespace decree::net {
 namespace {
@@ -19,7 +20,7 @@ struct NativeListener::Impl : std::enable_shared_from_this<NativeListener::Impl>
       : runtime(r),
         door(d),
         identity(i),
-        log(std::move(l)),
+        log(Throttled(std::move(l))),
         tuning(std::move(t)),
         sessions(r.size()) {}
 

@@ -122,7 +122,8 @@ void NativeSession::Close(const std::string& reason) {
 
 void NativeSession::OnClosed(const std::string& reason) {
   if (log_) {
-    log_(greeted_ ? LogLevel::kDebug : LogLevel::kInfo,
+    const bool sent_nothing = heard_ == Instant() && link_->unparsed().empty();  // a health check
+    log_(greeted_ || sent_nothing ? LogLevel::kDebug : LogLevel::kInfo,
          "connection from " + remote_ + " ended: " + reason);
   }
   End();

@@ -1,6 +1,5 @@
 // The alarms of `decree status`.
 #include <algorithm>
-#include <boost/json.hpp>
 #include <map>
 #include <set>
 
@@ -9,24 +8,52 @@
 #include "rebalance/monitor/quorum.h"
 #include "rebalance/placement/display_text.h"
 #include "rebalance/placement/zones.h"
-#include "server/node/admin/admin_json.h"
+#include "server/node/admin/admin_view.h"
 #include "server/node/clock/clock_alarms.h"
 
 namespace decree::node {
 namespace {
 
-namespace json = boost::json;
 using rebalance::DisplayText;
 
-// Programs written against 0.1.0 expect a shard and a move in every alarm.
-void AddNodeAlarm(json::array& alarms, const char* kind, NodeId node, const std::string& reason,
-                  ShardId shard = kPlacementShard) {
-  alarms.push_back({{"shard", ShardNumber(shard)},
-                    {"move", 0},
-                    {"kind", kind},
-                    {"node", node ? json::value(node.value) : json::value()},
-                    {"reason", reason},
-                    {"reason_text", reason}});
+using Alarms = std::vector<admin::Alarm>;
+
+// An alarm about several shards names the first.
+admin::Alarm& AddAlarm(Alarms& alarms, const std::string& kind, NodeId node,
+                       const std::string& reason, std::optional<ShardId> shard = {}) {
+  alarms.push_back({.kind = kind, .shard = shard, .reason = reason, .reason_text = reason});
+  if (node) alarms.back().node = node.value;
+  return alarms.back();
+}
+
+std::string RemedyFor(rebalance::Usability usability) {
+  using enum rebalance::Usability;
+  if (usability == kNodeDown) return "bring back";
+  if (usability == kDiskFull) return "free disk space on";
+  if (usability == kBehind) return "wait for the catch-up of";
+  return usability == kUnreachable ? "restore the network to" : "check the disks and the log of";
+}
+
+void AddAvailabilityAlarm(const AdminView& view, Alarms& alarms) {
+  const std::vector<ShardId> shards = UnavailableShards(view);
+  if (shards.empty()) return;
+  std::map<std::string, std::set<NodeId>> remedies;
+  bool reads_work = true;
+  for (const ShardId shard : shards) {
+    for (const ReplicaPlace& place : view.state.Shard(shard)->entry.replicas) {
+      const rebalance::Usability usability = UsabilityOf(view.cluster(), shard, place);
+      if (!place.voter || usability == rebalance::Usability::kUsable) continue;
+      remedies[RemedyFor(usability)].insert(place.node);
+    }
+    reads_work = reads_work && HealthOf(view, shard).leader;
+  }
+  std::string reason = std::string(reads_work ? "writes" : "reads and writes") + " of " +
+                       rebalance::NameGroups(shards) +
+                       " have stopped, because the usable voters are no majority";
+  for (const auto& [remedy, nodes] : remedies) {
+    reason.append("; ").append(remedy).append(" ").append(rebalance::NameNodes(nodes));
+  }
+  AddAlarm(alarms, "shards_unavailable", {}, reason, shards.front());
 }
 
 std::string ZoneMajorityReason(const std::string& zone, const std::vector<ShardId>& shards) {
@@ -39,7 +66,7 @@ std::string ZoneMajorityReason(const std::string& zone, const std::vector<ShardI
 }
 
 // For each limit, of the shard that is closest to it.
-void AddLimitAlarms(const AdminView& view, json::array& alarms) {
+void AddLimitAlarms(const AdminView& view, Alarms& alarms) {
   for (std::size_t i = 0; i < kShardLimits.size(); ++i) {
     LimitUsage highest;
     NodeId at;
@@ -55,24 +82,24 @@ void AddLimitAlarms(const AdminView& view, json::array& alarms) {
     const std::string reason = "shard " + ToString(highest.shard) + " uses " +
                                std::to_string(highest.percent) + " % of its limit on " +
                                limit.name + "; at the limit, " + limit.consequence;
-    AddNodeAlarm(alarms, "shard_limit", at, reason, highest.shard);
-    alarms.back().as_object()["limit"] = limit.name;
+    AddAlarm(alarms, "shard_limit", at, reason, highest.shard);
+    alarms.back().limit = limit.name;
   }
 }
 
-void AddNodeWarnings(const AdminView& view, json::array& alarms) {
+void AddNodeWarnings(const AdminView& view, Alarms& alarms) {
   for (const auto& [node, heard] : view.leader.heard()) {
     if (!view.leader.Alive(node)) continue;
     for (const rebalance::NodeWarning& warning : heard.report.warnings) {
-      AddNodeAlarm(alarms, warning.kind.c_str(), node, warning.reason);
-      if (!warning.limit.empty()) alarms.back().as_object()["limit"] = warning.limit;
+      AddAlarm(alarms, warning.kind, node, warning.reason);
+      if (!warning.limit.empty()) alarms.back().limit = warning.limit;
     }
   }
 }
 
-void AddAllShardsAlarms(const AdminView& view, json::array& alarms) {
+void AddAllShardsAlarms(const AdminView& view, Alarms& alarms) {
   for (const auto& [node, reason] : rebalance::UnmetAllShards(view.cluster())) {
-    AddNodeAlarm(alarms, "all_shards_unmet", node, DisplayText(reason));
+    AddAlarm(alarms, "all_shards_unmet", node, DisplayText(reason));
   }
   const std::vector<ShardId> shards = rebalance::AvoidableAllShardsMajorities(view.cluster());
   if (shards.empty()) return;
@@ -80,25 +107,25 @@ void AddAllShardsAlarms(const AdminView& view, json::array& alarms) {
   for (const NodeId node : view.cluster().all_shards) {
     nodes += (nodes.empty() ? "node " : ", node ") + ToString(node);
   }
-  AddNodeAlarm(alarms, "all_shards_majority", {},
-               "nodes with all_shards (" + nodes + ") hold most voters of " +
-                   rebalance::NameGroups(shards) +
-                   ", which would stop without them; with fewer than three replicas, raise "
-                   "replicas, and otherwise see `decree plan --explain`",
-               shards.front());
+  AddAlarm(alarms, "all_shards_majority", {},
+           "nodes with all_shards (" + nodes + ") hold most voters of " +
+               rebalance::NameGroups(shards) +
+               ", which would stop without them; with fewer than three replicas, raise "
+               "replicas, and otherwise see `decree plan --explain`",
+           shards.front());
 }
 
-void AddMoveAlarms(const AdminView& view, json::array& alarms) {
-  const auto add = [&](const rebalance::MoveRecord& move, const std::string& reason) {
-    alarms.push_back({{"shard", ShardNumber(move.shard)},
-                      {"move", move.id.value},
-                      {"reason", reason},
-                      {"reason_text", DisplayText(reason)}});
+void AddMoveAlarms(const AdminView& view, Alarms& alarms) {
+  const auto add = [&](const char* kind, const rebalance::MoveRecord& move,
+                       const std::string& reason) {
+    admin::Alarm& alarm = AddAlarm(alarms, kind, {}, reason, move.shard);
+    alarm.move = move.id.value;
+    alarm.reason_text = DisplayText(reason);
   };
   for (const rebalance::MoveRecord* move : view.state.ActiveMoves()) {
     const auto progress = view.mover.Progress(move->id);
-    if (progress && progress->stalled) add(*move, progress->problem);
-    if (progress && !progress->warning.empty()) add(*move, progress->warning);
+    if (progress && progress->stalled) add("move_stalled", *move, progress->problem);
+    if (progress && !progress->warning.empty()) add("move_slow", *move, progress->warning);
   }
   std::set<ShardId> since;  // copies of theirs were compared later, and equal
   for (auto it = view.state.moves().rbegin(); it != view.state.moves().rend(); ++it) {
@@ -107,7 +134,7 @@ void AddMoveAlarms(const AdminView& view, json::array& alarms) {
     const bool compared = move.stage == rebalance::Stage::kDone && !move.digest.empty();
     if (compared && !differed) since.insert(move.shard);
     if (!differed || since.contains(move.shard)) continue;
-    add(move, move.alarm.empty() ? move.error : move.alarm);
+    add("replicas_differ", move, move.alarm.empty() ? move.error : move.alarm);
   }
 }
 
@@ -117,7 +144,7 @@ std::string NameDisk(const NodeReport& report, Incarnation id) {
          ToString(report.node.id);
 }
 
-void AddSlowDiskAlarms(const NodeReport& report, json::array& alarms) {
+void AddSlowDiskAlarms(const NodeReport& report, Alarms& alarms) {
   std::map<Incarnation, std::string> slow;
   for (const rebalance::StalledDisk& stalled : report.health.stalled_disks) {
     const bool reads = stalled.kind == rebalance::LatencyKind::kRead;
@@ -126,18 +153,18 @@ void AddSlowDiskAlarms(const NodeReport& report, json::array& alarms) {
   for (const SlowDisk& disk : report.latencies.slow_disks)
     slow[disk.disk] = "a sync takes " + std::to_string(disk.sync_ms);
   for (const auto& [disk, what] : slow) {
-    AddNodeAlarm(
+    AddAlarm(
         alarms, "disk_slow", report.node.id,
         NameDisk(report, disk) + " is slow: " + what + " ms; check the disk, or drain the node");
   }
 }
 
-void AddDamageAlarms(const NodeReport& report, json::array& alarms) {
+void AddDamageAlarms(const NodeReport& report, Alarms& alarms) {
   std::map<Incarnation, std::vector<ShardId>> damaged;
   for (const rebalance::DamagedReplica& replica : report.health.damaged)
     damaged[replica.disk].push_back(replica.key.shard);
   for (const auto& [disk, shards] : damaged) {
-    AddNodeAlarm(
+    AddAlarm(
         alarms, "replica_damaged", report.node.id,
         NameDisk(report, disk) + " has damaged files of " + rebalance::NameGroups(shards) +
             "; the repair needs a good replica on a running node. If none exists, restore a backup",
@@ -145,11 +172,11 @@ void AddDamageAlarms(const NodeReport& report, json::array& alarms) {
   }
 }
 
-void AddDiskAlarms(const AdminView& view, json::array& alarms) {
+void AddDiskAlarms(const AdminView& view, Alarms& alarms) {
   for (const FullDisk& full : FindFullDisks(view.leader)) {
-    AddNodeAlarm(alarms, "disk_full", full.node,
-                 "disk " + full.path + " of node " + ToString(full.node) +
-                     " is full; delete keys or free space on it");
+    AddAlarm(alarms, "disk_full", full.node,
+             "disk " + full.path + " of node " + ToString(full.node) +
+                 " is full; delete keys or free space on it");
   }
   for (const auto& [node, heard] : view.leader.heard()) {
     if (!view.leader.Alive(node)) continue;
@@ -158,7 +185,7 @@ void AddDiskAlarms(const AdminView& view, json::array& alarms) {
   }
 }
 
-void AddHealthAlarms(const AdminView& view, json::array& alarms) {
+void AddHealthAlarms(const AdminView& view, Alarms& alarms) {
   for (const auto& [node, health] : view.cluster().health) {
     if (!health.unhealthy() || view.state.Node(node)->state != rebalance::NodeState::kUp) continue;
     std::string reason = Describe(node, health);
@@ -167,37 +194,37 @@ void AddHealthAlarms(const AdminView& view, json::array& alarms) {
     if (!view.state.settings().rebalance)
       reason += "; it keeps its leaders because rebalance is off";
     const bool slow = health.state == rebalance::NodeHealth::State::kSlow;
-    AddNodeAlarm(alarms, slow ? "node_slow" : "node_unsteady", node, reason);
+    AddAlarm(alarms, slow ? "node_slow" : "node_unsteady", node, reason);
   }
 }
 
-void AddLinkAlarms(const AdminView& view, json::array& alarms) {
+void AddLinkAlarms(const AdminView& view, Alarms& alarms) {
   const rebalance::ClusterView& cluster = view.cluster();
   const auto with_address = [&](NodeId node) {
     return "node " + ToString(node) + " at " + view.state.Node(node)->rpc;
   };
   const std::string advice = "; check the network, the firewalls and --advertise";
   for (const NodeId node : cluster.unreachable) {
-    AddNodeAlarm(alarms, "node_unreachable", node,
-                 with_address(node) + " is running, but is cut off from most nodes" + advice);
+    AddAlarm(alarms, "node_unreachable", node,
+             with_address(node) + " is running, but is cut off from most nodes" + advice);
   }
   for (const auto& [from, to] : cluster.cut_links) {
     const bool reported = cluster.unreachable.contains(from) || cluster.unreachable.contains(to) ||
                           (to < from && cluster.cut_links.contains({to, from}));
     if (reported) continue;
-    AddNodeAlarm(alarms, "link_down", from,
-                 "node " + ToString(from) + " cannot reach " + with_address(to) + advice);
-    alarms.back().as_object()["peer"] = to.value;
+    AddAlarm(alarms, "link_down", from,
+             "node " + ToString(from) + " cannot reach " + with_address(to) + advice);
+    alarms.back().peer = to.value;
   }
   for (const auto& [from, to] : cluster.slow_links) {
-    AddNodeAlarm(alarms, "link_slow", from,
-                 "calls between " + with_address(from) + " and " + with_address(to) +
-                     " are slow; check that link for delays and lost packets");
-    alarms.back().as_object()["peer"] = to.value;
+    AddAlarm(alarms, "link_slow", from,
+             "calls between " + with_address(from) + " and " + with_address(to) +
+                 " are slow; check that link for delays and lost packets");
+    alarms.back().peer = to.value;
   }
 }
 
-void AddStuckAlarms(const AdminView& view, json::array& alarms) {
+void AddStuckAlarms(const AdminView& view, Alarms& alarms) {
   std::map<std::pair<NodeId, Errc>, std::vector<ShardId>> stuck;
   for (const auto& [key, error] : view.cluster().stuck) {
     const auto& places = view.state.Shard(key.shard)->entry.replicas;
@@ -210,15 +237,15 @@ void AddStuckAlarms(const AdminView& view, json::array& alarms) {
         error == Errc::kNoSpace
             ? "its disk has no room for the snapshot; free space, or add a disk or a node"
             : "fetching the snapshot keeps failing (" + Error(error).ToString() + "); see its log";
-    AddNodeAlarm(alarms, "replica_stuck", node,
-                 "node " + ToString(node) + " cannot catch up with " +
-                     rebalance::NameGroups(shards) + ": " + cause,
-                 shards.front());
+    AddAlarm(alarms, "replica_stuck", node,
+             "node " + ToString(node) + " cannot catch up with " + rebalance::NameGroups(shards) +
+                 ": " + cause,
+             shards.front());
   }
 }
 
 // Only the placement leader makes backups, so one without a location stops them.
-void AddUnscheduledBackupAlarm(const AdminView& view, json::array& alarms) {
+void AddUnscheduledBackupAlarm(const AdminView& view, Alarms& alarms) {
   std::string nodes;
   for (const auto& [node, heard] : view.leader.heard()) {
     if (!heard.report.backup.scheduled || !view.leader.Alive(node)) continue;
@@ -227,25 +254,25 @@ void AddUnscheduledBackupAlarm(const AdminView& view, json::array& alarms) {
   const std::string& due = view.backup.config.location;
   const std::string leader = "node " + ToString(view.self) + ", the placement leader";
   if (!nodes.empty()) {
-    AddNodeAlarm(alarms, "backup_stale", view.self,
-                 "no backups are made: --backup-to is set on " + nodes + ", but not on " + leader +
-                     "; set it on every node");
+    AddAlarm(alarms, "backup_stale", view.self,
+             "no backups are made: --backup-to is set on " + nodes + ", but not on " + leader +
+                 "; set it on every node");
   } else if (!due.empty()) {
-    AddNodeAlarm(alarms, "backup_stale", view.self,
-                 "no backups are made to " + due + ": --backup-to is not set on " + leader +
-                     "; set it on every node, or run `decree backups off`");
+    AddAlarm(alarms, "backup_stale", view.self,
+             "no backups are made to " + due + ": --backup-to is not set on " + leader +
+                 "; set it on every node, or run `decree backups off`");
   }
 }
 
-void AddBackupAlarms(const AdminView& view, json::array& alarms) {
+void AddBackupAlarms(const AdminView& view, Alarms& alarms) {
   const std::string& location = view.backup.config.location;
   const BackupState& state = view.backup.state;
   if (view.state.store().status.shutdown != ShutdownPhase::kNone) {
-    AddNodeAlarm(alarms, "read_only", {}, kReadOnlyStore);
+    AddAlarm(alarms, "read_only", {}, kReadOnlyStore);
   }
   if (!view.backup.scheduled_here) return AddUnscheduledBackupAlarm(view, alarms);
   if (state.displaced) {
-    AddNodeAlarm(alarms, "backup_stale", view.self, "no backups are made: " + state.error);
+    AddAlarm(alarms, "backup_stale", view.self, "no backups are made: " + state.error);
   } else if (view.backup.stale) {
     const std::string newest =
         state.time_ms == 0 ? "no backup of this cluster is known in " + location
@@ -253,31 +280,31 @@ void AddBackupAlarms(const AdminView& view, json::array& alarms) {
                                  FormatRfc3339(state.time_ms) + ", more than three intervals ago";
     const std::string cause =
         state.error.empty() ? "the current attempt has not ended" : "last error: " + state.error;
-    AddNodeAlarm(alarms, "backup_stale", view.self, newest + "; " + cause);
+    AddAlarm(alarms, "backup_stale", view.self, newest + "; " + cause);
   }
   if (state.prune_error.empty()) return;
-  AddNodeAlarm(alarms, "backup_prune_failed", view.self,
-               "failed to prune the backups in " + location + ": " + state.prune_error);
+  AddAlarm(alarms, "backup_prune_failed", view.self,
+           "failed to prune the backups in " + location + ": " + state.prune_error);
 }
 
 }  // namespace
 
-json::array AlarmsJson(const AdminView& view) {
-  json::array alarms;
-  AddLinkAlarms(view, alarms);  // first, because they explain stalled moves
+std::vector<admin::Alarm> FindAlarms(const AdminView& view) {
+  Alarms alarms;
+  AddAvailabilityAlarm(view, alarms);
+  AddLinkAlarms(view, alarms);  // they explain stalled moves
   AddMoveAlarms(view, alarms);
-  for (const auto& [shard, reason] : view.findings.alarms) {
-    alarms.push_back(
-        {{"shard", ShardNumber(shard)}, {"move", 0}, {"reason", reason}, {"reason_text", reason}});
+  for (const ReplicaFindings::Alarm& found : view.findings.alarms) {
+    AddAlarm(alarms, found.kind, found.node, found.reason, found.shard);
   }
   for (const ClockAlarm& alarm : FindClockAlarms(view.clocks)) {
-    AddNodeAlarm(alarms, "clock_skew", alarm.node, alarm.reason);
+    AddAlarm(alarms, "clock_skew", alarm.node, alarm.reason);
   }
   AddDiskAlarms(view, alarms);
   AddHealthAlarms(view, alarms);
   AddStuckAlarms(view, alarms);
   for (const auto& [zone, shards] : rebalance::AvoidableZoneMajorities(view.state)) {
-    AddNodeAlarm(alarms, "zone_majority", {}, ZoneMajorityReason(zone, shards));
+    AddAlarm(alarms, "zone_majority", {}, ZoneMajorityReason(zone, shards));
   }
   AddAllShardsAlarms(view, alarms);
   AddLimitAlarms(view, alarms);

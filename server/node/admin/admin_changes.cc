@@ -3,6 +3,7 @@
 #include <cmath>
 #include <sstream>
 
+#include "kv/json/admin_store.h"
 #include "rebalance/placement/display_text.h"
 #include "rebalance/planner/split_planner.h"
 #include "server/node/admin/admin_impl.h"
@@ -71,11 +72,13 @@ std::string SoleVoterNote(const rebalance::PlacementState& state, NodeId node, W
   std::ranges::for_each(state.shards(), check);
   if (!sole) return {};
   const std::string fact = "node " + ToString(node) + " is the only voter of some shards";
-  if (!stuck && state.settings().drain) {
+  if (!stuck && state.settings().drain && !state.moves_paused()) {
     return fact + "; stop it only after their votes have moved, which --wait reports";
   }
   return fact + ", which will be unavailable while it is stopped: " +
-         (stuck ? "no other replica can take their votes" : "the drain setting is off");
+         (stuck                  ? "no other replica can take their votes"
+          : state.moves_paused() ? "all moves are paused"
+                                 : "the drain setting is off");
 }
 
 }  // namespace
@@ -219,7 +222,7 @@ void Impl::PostMove(AdminCall&& call) {
   Result<rebalance::StartMove> start = ReadMove(*fields);
   if (!start) return call.Fail(start.error());
   Propose(std::move(call), std::move(*start), [](const CommandResult& result) {
-    AdminResponse response = AdminOk(json::object{{"id", result.version}}, 202);
+    AdminResponse response = AdminOk(ToJson(admin::Accepted{.id = result.version}), 202);
     response.location = "/v1/admin/moves/" + std::to_string(result.version);
     return response;
   });
@@ -247,10 +250,7 @@ void Impl::SplitShard(AdminCall&& call) {
   const rebalance::StartSplit start{*shard, port.state()->Shard(*shard)->entry.epoch,
                                     rebalance::MoveCause::kOperator, "asked for by an operator"};
   Propose(std::move(call), start, [this](const CommandResult& result) {
-    const rebalance::MoveRecord* move =
-        port.state() ? port.state()->Move({result.version}) : nullptr;
-    AdminResponse response =
-        AdminOk(move ? MoveJson(View(), *move) : json::object{{"id", result.version}}, 202);
+    AdminResponse response = AdminOk(ToJson(MoveOrItsId({result.version})), 202);
     response.location = "/v1/admin/moves/" + std::to_string(result.version);
     return response;
   });
@@ -275,10 +275,17 @@ void Impl::PauseMove(AdminCall&& call) {
   if (!move) return call.Fail(move.error());
   const bool pause = call.target.action == "pause";
   rebalance::PauseMove change{*move, pause, pause ? "paused by an operator" : "resumed"};
-  Propose(std::move(call), std::move(change), [this, id = *move](const CommandResult&) {
-    const rebalance::MoveRecord* record = port.state() ? port.state()->Move(id) : nullptr;
-    return AdminOk(record ? MoveJson(View(), *record) : json::object{{"id", id.value}});
-  });
+  Propose(std::move(call), std::move(change),
+          [this, id = *move](const CommandResult&) { return AdminOk(ToJson(MoveOrItsId(id))); });
+}
+
+void Impl::PauseAllMoves(AdminCall&& call) {
+  if (const Status level = CheckLevel8(*port.state()); !level) return call.Fail(level.error());
+  const bool paused = call.target.action == "pause";
+  const auto answer = [paused](const CommandResult&) {
+    return AdminOk(ToJson(admin::MovePause{paused}));
+  };
+  Propose(std::move(call), rebalance::PauseAllMoves{paused}, answer, /*repeatable=*/true);
 }
 
 // A cancelled move takes no forward decree before stage seal, so there the answer is certain. At
@@ -289,7 +296,7 @@ void Impl::AwaitCancel(AdminCall&& call, MoveId move, Instant deadline) {
   const rebalance::MoveRecord* record = port.state() ? port.state()->Move(move) : nullptr;
   if (record) {
     const bool back = record->stage == Stage::kRolledBack;
-    if (back || record->stage < Stage::kSeal) return call.done(AdminOk(MoveJson(View(), *record)));
+    if (back || record->stage < Stage::kSeal) return call.done(AdminOk(ToJson(MoveOrItsId(move))));
     if (record->stage > Stage::kSeal) {
       return call.Fail({Errc::kConflict, "cannot cancel move " + ToString(move) +
                                              ": its cutover is already committed"});
@@ -324,9 +331,9 @@ void Impl::ChangeNode(AdminCall&& call) {
   const bool drains = node->drains();
   const Result<json::object> fields = call.Json();
   if (!fields) return call.Fail(fields.error());
-  if (call.target.action == "drain" && !fields->empty()) return Maintain(std::move(call), id);
+  if (fields->contains("for_s")) return Maintain(std::move(call), id);
+  if (call.target.action == "drain") return Drain(std::move(call), {id}, {.id = id.value});
   rebalance::SetNodeState change{id, NodeState::kUp, "asked for by an operator"};
-  if (call.target.action == "drain") change.state = NodeState::kDraining;
   if (call.target.action == "remove") change.state = NodeState::kRemoved;
   if (change.state == NodeState::kUp && !drains && !node->maintained(port.Time())) {
     return call.Fail({Errc::kConflict, "node " + call.target.item + " is not being drained"});
@@ -335,14 +342,11 @@ void Impl::ChangeNode(AdminCall&& call) {
   if (change.state == NodeState::kUp && drains && node->maintained_until_ms != 0) {
     return Propose(std::move(call), rebalance::Maintain{id, 0, change.reason}, [id](const auto&) {
       const char* const note = "its maintenance has ended; undrain it again to end its drain too";
-      return AdminOk(json::object{{"id", id.value}, {"draining", true}, {"note", note}}, 202);
+      return AdminOk(ToJson(admin::Accepted{.id = id.value, .draining = true, .note = note}), 202);
     });
   }
-  if (change.state == NodeState::kDraining && !drains) {
-    return Drain(std::move(call), {id}, {{"id", id.value}});
-  }
   Propose(std::move(call), std::move(change), [id](const CommandResult&) {
-    return AdminOk(json::object{{"id", id.value}}, 202);
+    return AdminOk(ToJson(admin::Accepted{.id = id.value}), 202);
   });
 }
 
@@ -355,21 +359,19 @@ void Impl::Maintain(AdminCall&& call, NodeId node) {
   if (!*seconds || **seconds == 0) {
     return call.Fail({Errc::kInvalidArgument, "maintenance requires 'for_s' greater than 0"});
   }
-  const json::value* safe = fields->if_contains("safe");
-  if (safe && !safe->is_bool()) {
-    return call.Fail(
-        {Errc::kInvalidArgument, "'safe' must be true or false, found " + JsonExcerpt(*safe)});
-  }
+  const Result<RiskOptions> options = ReadRiskOptions(call);
+  if (!options) return call.Fail(options.error());
   const Duration max_wait = call.patience * 2 / 3;
   auto then = [this, call = std::move(call), node, for_ms = std::uint64_t{1000} * **seconds,
-               safe = safe && *safe == true]() mutable {
-    ProposeMaintenance(std::move(call), node, for_ms, safe);
+               options = *options]() mutable {
+    ProposeMaintenance(std::move(call), node, for_ms, options);
   };
   AwaitFreshReports(port, leader, max_wait, std::move(then));
 }
 
 // Nodes that are in maintenance may stop at any moment.
-void Impl::ProposeMaintenance(AdminCall&& call, NodeId node, std::uint64_t for_ms, bool safe) {
+void Impl::ProposeMaintenance(AdminCall&& call, NodeId node, std::uint64_t for_ms,
+                              RiskOptions options) {
   if (!leader.running() || !port.state()) return call.FailHere(NoPlacementLeader());
   std::set<NodeId> stopped(entering_maintenance.begin(), entering_maintenance.end());
   for (const auto& [id, other] : port.state()->nodes()) {
@@ -377,16 +379,17 @@ void Impl::ProposeMaintenance(AdminCall&& call, NodeId node, std::uint64_t for_m
   }
   StopVerdict verdict = JudgeStop(port, leader, stopped);
   if (stopped.size() > 1) verdict.reason += ", counting those in maintenance";
-  if (safe && !verdict.groups.empty()) return call.Fail({Errc::kConflict, verdict.reason});
+  admin::Accepted answer{.id = node.value, .survives = verdict.survives};
+  if (!verdict.groups.empty()) answer.warning = verdict.reason;
+  if (AnswerInsteadOfChange(call, options, answer)) return;
   const auto entering = entering_maintenance.insert(node);
-  auto then = [this, call = std::move(call), node, entering, verdict](const CommandResult& result) {
+  auto then = [this, call = std::move(call), node, entering,
+               answer](const CommandResult& result) mutable {
     entering_maintenance.erase(entering);
     if (result.code != Errc::kOk) return call.FailAfter(result, false);
-    json::object answer{{"id", node.value}};
     const std::string note = port.state() ? SoleVoterNote(*port.state(), node, port.Time()) : "";
-    if (!note.empty()) answer["note"] = note;
-    if (!verdict.groups.empty()) answer["warning"] = verdict.reason;
-    call.done(AdminOk(answer, 202));
+    if (!note.empty()) answer.note = note;
+    call.done(AdminOk(ToJson(answer), 202));
   };
   port.Propose(rebalance::Maintain{node, for_ms, "asked for by an operator"}, std::move(then));
 }
@@ -408,9 +411,8 @@ void Impl::CheckStop(AdminCall&& call) {
   AwaitFreshReports(port, leader, max_wait, [this, call = std::move(call), stopped] {
     if (!leader.running() || !port.state()) return call.FailHere(NoPlacementLeader());
     const StopVerdict verdict = JudgeStop(port, leader, stopped);
-    json::array groups;
-    for (const ShardId group : verdict.groups) groups.push_back(ShardNumber(group));
-    call.done(AdminOk({{"safe", groups.empty()}, {"groups", groups}, {"reason", verdict.reason}}));
+    const bool safe = verdict.groups.empty();
+    call.done(AdminOk(ToJson(admin::StopCheck{safe, verdict.groups, verdict.reason})));
   });
 }
 
@@ -430,9 +432,9 @@ void Impl::ChangeDisk(AdminCall&& call) {
   if (change.use == DiskUse::kInUse && present == DiskUse::kInUse) {
     return call.Fail({Errc::kConflict, "that disk is not being drained"});
   }
-  json::object body{{"id", node->value}, {"disk", change.disk}};
-  if (change.use == DiskUse::kDraining && !port.state()->settings().drain) body["note"] = kDrainOff;
-  const auto answer = [body](const CommandResult&) { return AdminOk(body, 202); };
+  admin::Accepted body{.id = node->value, .disk = change.disk};
+  if (change.use == DiskUse::kDraining) body.note = WhyDrainsWait();
+  const auto answer = [body](const CommandResult&) { return AdminOk(ToJson(body), 202); };
   if (change.use != DiskUse::kDraining || present != DiskUse::kInUse) {
     return Propose(std::move(call), change, answer);
   }
@@ -454,7 +456,7 @@ void Impl::PatchSettings(AdminCall&& call) {
   if (!change) return call.Fail(change.error());
   const auto answer = [this](const CommandResult&) {
     const rebalance::PlacementState* state = port.state();
-    return AdminOk(state ? SettingsJson(*state) : json::object());
+    return AdminOk(state ? ToJson(SettingsOf(*state)) : json::object());
   };
   Propose(std::move(call), *change, answer, true);
 }
@@ -484,7 +486,7 @@ void Impl::TransferBy(AdminCall&& call, Instant deadline) {
   const NodeId leads = LeaderOf(*shard);
   if (!leads) return TransferLater(std::move(call), deadline);
   const AdminResponse accepted =
-      AdminOk(json::object{{"shard", ShardNumber(*shard)}, {"to", **to}}, 202);
+      AdminOk(json::object{{"shard", ToJson(*shard)}, {"to", **to}}, 202);
   rebalance::NoteTransfer note{*shard, leads, target->node, "asked for by an operator"};
   const auto accept = [this, note = std::move(note), accepted](const AdminCall& asked) {
     leader.LeaderWasPlaced(note.shard);
@@ -525,27 +527,23 @@ void Impl::CheckShard(AdminCall&& call) {
       return call.FailHere({Errc::kUnavailable, checked.error().detail()});
     }
     if (!checked) return call.Fail(checked.error());
-    json::array replicas;
+    admin::Check check{checked->shard, checked->slot.value, checked->equal()};
     for (const CheckedReplica& one : checked->replicas) {
+      admin::CheckedReplica& replica = check.replicas.emplace_back();
+      replica.node = one.place.node.value;
+      replica.replica = one.place.replica.value;
+      replica.reading = one.IsReading(port.executor().Now());
+      if (one.HasDigest()) replica.digest = one.digest;
       const std::string& problem = one.HasDigest() || one.digest.empty() ? one.gone : one.digest;
-      replicas.push_back(json::object{
-          {"node", one.place.node.value},
-          {"replica", one.place.replica.value},
-          {"digest", one.HasDigest() ? json::value(one.digest) : json::value(nullptr)},
-          {"problem", problem.empty() ? json::value(nullptr) : json::value(problem)},
-          {"reading", one.IsReading(port.executor().Now())},
-          {"keys", one.count ? json::value(one.count->keys) : json::value(nullptr)},
-          {"rows", one.count ? json::value(one.count->rows) : json::value(nullptr)}});
+      if (!problem.empty()) replica.problem = problem;
+      if (!one.count) continue;
+      replica.keys = one.count->keys;
+      replica.rows = one.count->rows;
     }
-    json::value mismatch;
     if (const auto found = FindKeyCountMismatch(*checked)) {
-      mismatch = json::object{{"detail", found->detail}, {"advice", found->advice}};
+      check.key_count_mismatch = {found->detail, found->advice};
     }
-    call.done(AdminOk(json::object{{"shard", ShardNumber(checked->shard)},
-                                   {"slot", checked->slot.value},
-                                   {"equal", checked->equal()},
-                                   {"key_count_mismatch", std::move(mismatch)},
-                                   {"replicas", std::move(replicas)}}));
+    call.done(AdminOk(ToJson(check)));
   };
   checks.Run(*shard, LeaderOf(*shard), patience, answer);
 }
@@ -555,7 +553,7 @@ void AdminService::Impl::FinalizeUpgrade(AdminCall&& call) {
   const Duration timeout = call.patience;
   upgrader.Finalize(timeout, [call = std::move(call), before](const Result<FormatLevel>& level) {
     if (level) {
-      return call.done(AdminOk({{"format_level", *level}, {"previous_format_level", before}}));
+      return call.done(AdminOk(ToJson(admin::Upgrade{*level, before})));
     }
     const Error& error = level.error();
     const bool deposed = error == Errc::kNotLeader || error == Errc::kOutcomeUnknown;

@@ -6,6 +6,7 @@
 #include <tuple>
 #include <utility>
 
+#include "kv/json/admin_store.h"
 #include "server/node/admin/admin_impl.h"
 
 namespace decree::node {
@@ -16,30 +17,28 @@ namespace json = boost::json;
 constexpr std::size_t kRememberedCompactions = 8;
 
 // Replicas of one node that have the same problem share an entry.
-json::array CompactionProblemsJson(const ClusterCompaction& compaction) {
+std::vector<admin::CompactionProblem> ProblemsOf(const ClusterCompaction& compaction) {
   using enum ReplicaCompaction::State;
-  std::map<std::tuple<NodeId, bool, std::string>, json::array> shards_by_problem;
+  std::map<std::tuple<NodeId, bool, std::string>, std::vector<ShardId>> shards_by_problem;
   for (const ReplicaCompaction& replica : compaction.replicas()) {
     if (replica.state != kSkipped && replica.state != kFailed) continue;
     shards_by_problem[{replica.place.node, replica.state == kFailed, replica.problem}].push_back(
-        ShardNumber(replica.shard));
+        replica.shard);
   }
-  json::array problems;
+  std::vector<admin::CompactionProblem> problems;
   for (auto& [problem, shards] : shards_by_problem) {
     const auto& [node, failed, detail] = problem;
-    problems.push_back(json::object{{"node", node.value},
-                                    {"state", failed ? "failed" : "skipped"},
-                                    {"shards", std::move(shards)},
-                                    {"detail", detail}});
+    problems.push_back({node.value, failed ? "failed" : "skipped", std::move(shards), detail});
   }
   return problems;
 }
 
-json::object CompactionJson(const ClusterCompaction& compaction) {
+json::value CompactionJson(const ClusterCompaction& compaction) {
   using enum ReplicaCompaction::State;
   const std::vector<ReplicaCompaction>& replicas = compaction.replicas();
   const auto count = [&replicas](ReplicaCompaction::State state) {
-    return std::ranges::count(replicas, state, &ReplicaCompaction::state);
+    return static_cast<std::uint64_t>(
+        std::ranges::count(replicas, state, &ReplicaCompaction::state));
   };
   std::uint64_t bytes_before = 0;
   std::uint64_t bytes_after = 0;
@@ -47,16 +46,16 @@ json::object CompactionJson(const ClusterCompaction& compaction) {
     bytes_before += replica.bytes_before;
     bytes_after += replica.bytes_after;
   }
-  return {{"id", compaction.id()},
-          {"state", compaction.running() ? "running" : "finished"},
-          {"shards", compaction.shards()},
-          {"replicas_total", std::ssize(replicas) - count(kMoved)},
-          {"replicas_done", count(kDone)},
-          {"replicas_skipped", count(kSkipped)},
-          {"replicas_failed", count(kFailed)},
-          {"bytes_before", bytes_before},
-          {"bytes_after", bytes_after},
-          {"problems", CompactionProblemsJson(compaction)}};
+  return ToJson(admin::Compaction{.id = compaction.id(),
+                                  .state = compaction.running() ? "running" : "finished",
+                                  .shards = compaction.shards(),
+                                  .replicas_total = replicas.size() - count(kMoved),
+                                  .replicas_done = count(kDone),
+                                  .replicas_skipped = count(kSkipped),
+                                  .replicas_failed = count(kFailed),
+                                  .bytes_before = bytes_before,
+                                  .bytes_after = bytes_after,
+                                  .problems = ProblemsOf(compaction)});
 }
 
 // The shard as the query or the body names it; none for all shards.

@@ -9,23 +9,20 @@
 #include <string>
 #include <vector>
 
-#include "server/node/admin/admin_json.h"
 #include "server/node/admin/admin_memory.h"
 #include "server/node/admin/admin_service.h"
 #include "server/node/admin/admin_target.h"
+#include "server/node/admin/admin_view.h"
 #include "server/node/admin/cluster_compaction.h"
-#include "server/node/upgrade/format_upgrader.h"
 #include "server/node/placement/shard_check.h"
+#include "server/node/upgrade/format_upgrader.h"
 
 namespace decree::node {
-
-inline constexpr char kDrainOff[] =
-    "the drain setting is off; no replicas will move until it is turned on";
 
 inline constexpr Duration kReportPoll = 50ms;  // whether a report has come that is waited for
 
 AdminResponse AdminOk(const boost::json::value& body, std::uint32_t status = 200);
-boost::json::object RestoreJson(const rebalance::StoreRecord& store);
+Status CheckLevel8(const rebalance::PlacementState& state);
 inline Error NoPlacementLeader() {
   return {Errc::kUnavailable, "the placement group has no leader"};
 }
@@ -45,6 +42,16 @@ struct AdminCall {
   void FailAfter(const CommandResult& result, bool repeatable) const;
   Result<boost::json::object> Json() const;
 };
+
+// Of a request that lowers what the cluster survives.
+struct RiskOptions {
+  bool safe = true;      // refuse to end a quorum, or the tolerance of a zone's loss
+  bool dry_run = false;  // only say what would remain
+};
+Result<RiskOptions> ReadRiskOptions(const AdminCall& call);
+// Answers a dry run, or refuses a change whose `warning` is set. False: the change may be made.
+bool AnswerInsteadOfChange(const AdminCall& call, RiskOptions options,
+                           const admin::Accepted& answer);
 
 struct AdminService::Impl {
   PlacementPort& port;
@@ -81,19 +88,22 @@ struct AdminService::Impl {
   void StopPlan(AdminCall&& call);
   static ShownPlan Remember(const rebalance::Plan& plan);
   void Execute(AdminCall&& call, const ShownPlan& plan);
-  using Planned = std::function<void(AdminCall&&, ShownPlan, boost::json::object)>;
+  using Planned = std::function<void(AdminCall&&, ShownPlan, admin::Plan)>;
   void PlanInBackground(AdminCall&& call, Planned then);
   void OnceHeard(AdminCall&& call, Instant deadline, std::function<void(AdminCall&&)> then);
 
   void PostMove(AdminCall&& call);
   void CancelMove(AdminCall&& call);
   void PauseMove(AdminCall&& call);
+  void PauseAllMoves(AdminCall&& call);
+  admin::Move MoveOrItsId(MoveId id) const;
   void AwaitCancel(AdminCall&& call, MoveId move, Instant deadline);
   void ChangeNode(AdminCall&& call);
   void DrainNodes(AdminCall&& call);
-  void Drain(AdminCall&& call, const std::set<NodeId>& nodes, boost::json::object answer);
+  void Drain(AdminCall&& call, const std::set<NodeId>& nodes, admin::Accepted answer);
+  Omittable<std::string> WhyDrainsWait() const;
   void Maintain(AdminCall&& call, NodeId node);
-  void ProposeMaintenance(AdminCall&& call, NodeId node, std::uint64_t for_ms, bool safe);
+  void ProposeMaintenance(AdminCall&& call, NodeId node, std::uint64_t for_ms, RiskOptions options);
   void ChangeDisk(AdminCall&& call);
   void CheckStop(AdminCall&& call);
   void FinalizeUpgrade(AdminCall&& call);
@@ -107,7 +117,7 @@ struct AdminService::Impl {
   void PutToken(AdminCall&& call);
   void DeleteToken(AdminCall&& call);
   struct TokenAnswer {
-    boost::json::object body;
+    boost::json::object body;  // a token, or only its name
     std::uint32_t status = 200;
     std::string note;
   };

@@ -38,7 +38,7 @@ void Impl::OnceHeard(AdminCall&& call, Instant deadline, std::function<void(Admi
 void Impl::PlanInBackground(AdminCall&& call, Planned then) {
   const Instant deadline = port.executor().Now() + call.patience;
   OnceHeard(std::move(call), deadline, [this, then = std::move(then)](AdminCall&& asked) {
-    auto finish = [this, then, ask = std::move(asked)](ShownPlan plan, json::object body) mutable {
+    auto finish = [this, then, ask = std::move(asked)](ShownPlan plan, admin::Plan body) mutable {
       if (!leader.running() || !port.state()) return ask.FailHere(NoPlacementLeader());
       then(std::move(ask), std::move(plan), std::move(body));
     };
@@ -47,7 +47,7 @@ void Impl::PlanInBackground(AdminCall&& call, Planned then) {
       view.state = &state;
       const rebalance::Plan plan = scheduler.Explain(std::move(view));
       ShownPlan shown = Remember(plan);
-      json::object body = PlanJson(state, shown.number, plan);
+      admin::Plan body = PlanResource(state, shown.number, plan);
       worker.Post([finish = std::move(finish), shown = std::move(shown),
                    body = std::move(body)]() mutable {
         finish(std::move(shown), std::move(body));
@@ -57,12 +57,12 @@ void Impl::PlanInBackground(AdminCall&& call, Planned then) {
 }
 
 void Impl::PostPlan(AdminCall&& call) {
-  PlanInBackground(std::move(call), [this](AdminCall&& asked, ShownPlan plan, json::object body) {
+  PlanInBackground(std::move(call), [this](AdminCall&& asked, ShownPlan plan, admin::Plan body) {
     std::erase_if(plans, [&](const ShownPlan& shown) { return shown.number == plan.number; });
     if (plans.size() >= kKeptPlans) plans.pop_front();
     plans.push_back(std::move(plan));
-    AddClusterToPlanJson(View(), body);
-    asked.done(AdminOk(std::move(body)));
+    AddClusterToPlan(View(), body);
+    asked.done(AdminOk(ToJson(body)));
   });
 }
 
@@ -87,7 +87,7 @@ void Impl::ExecutePlan(AdminCall&& call) {
     return number && shown.number == *number;
   });
   if (known != plans.end()) return Execute(std::move(call), *known);
-  PlanInBackground(std::move(call), [this, number](AdminCall&& asked, ShownPlan now, json::object) {
+  PlanInBackground(std::move(call), [this, number](AdminCall&& asked, ShownPlan now, auto&&) {
     if (number && now.number == *number) return Execute(std::move(asked), now);
     asked.Fail(
         {Errc::kNotFound, "plan " + asked.target.item + " is unknown or out of date; plan again"});

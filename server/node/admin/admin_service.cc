@@ -43,16 +43,16 @@ struct Route {
   bool also_in_query = false;   // the fields may be query parameters instead
 };
 using Impl = AdminService::Impl;
-constexpr std::array<Route, 41> kRoutes = {{
+constexpr std::array<Route, 43> kRoutes = {{
     {"cluster", false, "", "GET", &Impl::GetCluster, true},
     {"nodes", false, "", "GET", &Impl::GetNodes, true},
-    {"nodes", true, "drain", "POST", &Impl::ChangeNode, false, "for_s safe"},
+    {"nodes", true, "drain", "POST", &Impl::ChangeNode, false, "for_s safe dry_run"},
     {"nodes", true, "undrain", "POST", &Impl::ChangeNode},
     {"nodes", true, "remove", "POST", &Impl::ChangeNode},
     {"nodes", true, "drain-disk", "POST", &Impl::ChangeDisk, false, "disk"},
     {"nodes", true, "undrain-disk", "POST", &Impl::ChangeDisk, false, "disk"},
     {"nodes", true, "remove-disk", "POST", &Impl::ChangeDisk, false, "disk"},
-    {"nodes", false, "drain", "POST", &Impl::DrainNodes, false, "nodes"},
+    {"nodes", false, "drain", "POST", &Impl::DrainNodes, false, "nodes safe dry_run"},
     {"nodes", false, "check-stop", "GET", &Impl::CheckStop, true, "nodes"},
     {"shards", false, "", "GET", &Impl::GetShards, true},
     {"shards", true, "", "GET", &Impl::GetShard, true},
@@ -65,6 +65,8 @@ constexpr std::array<Route, 41> kRoutes = {{
     {"moves", true, "", "DELETE", &Impl::CancelMove},
     {"moves", true, "pause", "POST", &Impl::PauseMove},
     {"moves", true, "resume", "POST", &Impl::PauseMove},
+    {"moves", false, "pause", "POST", &Impl::PauseAllMoves},
+    {"moves", false, "resume", "POST", &Impl::PauseAllMoves},
     {"plan", false, "", "POST", &Impl::PostPlan},
     {"plan", true, "execute", "POST", &Impl::ExecutePlan},
     {"plan", false, "", "DELETE", &Impl::StopPlan},
@@ -175,18 +177,15 @@ void AdminService::Handle(AdminRequest request, std::function<void(AdminResponse
   call.done(std::move(refused));
 }
 
-// A zone majority has a metric of its own, since it is usually being corrected and should not page.
-// So do the other early warnings.
+// These kinds have metrics of their own, whose alert rules wait a while before they page.
 std::size_t AdminService::CountAlarms() const {
-  static constexpr std::array kEarlyWarnings = {"zone_majority", "all_shards_majority",
-                                                "shard_limit", "snapshot_limit",
-                                                "certificate_expiry"};
-  const auto pages = [](const json::value& alarm) {
-    const json::value* kind = alarm.get_object().if_contains("kind");
-    return kind == nullptr ||
-           std::ranges::none_of(kEarlyWarnings, [kind](const char* name) { return *kind == name; });
+  static constexpr std::array kWithOwnMetric = {"zone_majority",      "all_shards_majority",
+                                                "shard_limit",        "snapshot_limit",
+                                                "certificate_expiry", "shards_unavailable"};
+  const auto pages = [](const admin::Alarm& alarm) {
+    return !std::ranges::contains(kWithOwnMetric, std::string_view(alarm.kind));
   };
-  return static_cast<std::size_t>(std::ranges::count_if(AlarmsJson(impl_->View()), pages));
+  return static_cast<std::size_t>(std::ranges::count_if(FindAlarms(impl_->View()), pages));
 }
 ClusterCounts AdminService::CountCluster() const { return node::CountCluster(impl_->View()); }
 
@@ -232,20 +231,16 @@ AdminView Impl::View() const {
 // ---- reading ----
 
 void Impl::GetCluster(AdminCall&& call) {
-  json::object cluster = ClusterJson(View());
-  cluster["format_level"] = port.state()->format_level();
-  cluster["upgrade_due"] = upgrader.UpgradeIsDue();
-  cluster["restore"] = RestoreJson(port.state()->store());
-  call.done(AdminOk(cluster));
+  admin::Cluster cluster = ClusterOf(View());
+  cluster.upgrade_due = upgrader.UpgradeIsDue();
+  call.done(AdminOk(ToJson(cluster)));
 }
-void Impl::GetNodes(AdminCall&& call) { call.done(AdminOk(NodesJson(View()))); }
-void Impl::GetShards(AdminCall&& call) { call.done(AdminOk(ShardsJson(View()))); }
+void Impl::GetNodes(AdminCall&& call) { call.done(AdminOk(ToJson(NodesOf(View())))); }
+void Impl::GetShards(AdminCall&& call) { call.done(AdminOk(ToJson(ShardsOf(View())))); }
 void Impl::GetPlacement(AdminCall&& call) {
-  call.done(AdminOk(ShardJson(View(), kPlacementShard)));
+  call.done(AdminOk(ToJson(ShardResource(View(), kPlacementShard))));
 }
-void Impl::GetSettings(AdminCall&& call) {
-  call.done(AdminOk(SettingsJson(*port.state())));
-}
+void Impl::GetSettings(AdminCall&& call) { call.done(AdminOk(ToJson(SettingsOf(*port.state())))); }
 
 // 0: nobody.
 NodeId Impl::LeaderOf(ShardId shard) const {
@@ -276,16 +271,22 @@ Result<MoveId> Impl::FindMove(const AdminTarget& target) const {
   return MoveId{*number};
 }
 
+// This node may have lost its placement replica since the move's decree was chosen.
+admin::Move Impl::MoveOrItsId(MoveId id) const {
+  const rebalance::MoveRecord* move = port.state() ? port.state()->Move(id) : nullptr;
+  return move ? MoveResource(View(), *move) : admin::Move{.id = id.value};
+}
+
 void Impl::GetShard(AdminCall&& call) {
   const Result<ShardId> shard = FindShard(call.target);
   if (!shard) return call.Fail(shard.error());
-  call.done(AdminOk(ShardJson(View(), *shard)));
+  call.done(AdminOk(ToJson(ShardResource(View(), *shard))));
 }
 
 void Impl::GetMove(AdminCall&& call) {
   const Result<MoveId> move = FindMove(call.target);
   if (!move) return call.Fail(move.error());
-  call.done(AdminOk(MoveJson(View(), *port.state()->Move(*move))));
+  call.done(AdminOk(ToJson(MoveOrItsId(*move))));
 }
 
 void Impl::GetMoves(AdminCall&& call) {
@@ -297,7 +298,7 @@ void Impl::GetMoves(AdminCall&& call) {
     }
     ended = *number;
   }
-  call.done(AdminOk(MovesJson(View(), ended)));
+  call.done(AdminOk(ToJson(MovesOf(View(), ended))));
 }
 
 void Impl::GetDecrees(AdminCall&& call) {
@@ -313,8 +314,8 @@ void Impl::GetDecrees(AdminCall&& call) {
     if (name == "from") from = std::max(from, *number);
     if (name == "last") from = std::max(from, SlotOfLast(*port.state(), *number));
   }
-  call.done(
-      AdminOk(DecreesJson(*port.state(), from, std::min(limit, kMostDecrees), port.ClockOffset())));
+  limit = std::min(limit, kMostDecrees);
+  call.done(AdminOk(ToJson(DecreesOf(*port.state(), from, limit, port.ClockOffset()))));
 }
 
 }  // namespace decree::node

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "kv/base/utf8.h"
-#include "server/node/admin/admin_json.h"
 #include "server/node/admin/admin_service.h"
+#include "server/node/admin/admin_view.h"
 
 namespace decree::node {
 namespace {
@@ -39,8 +39,6 @@ std::pair<std::uint32_t, std::string_view> StatusOf(Errc code) {
       return {503, "Unavailable"};
   }
 }
-
-std::string Switch(bool on) { return on ? "on" : "off"; }
 
 Status ReadSwitch(const std::string& name, const json::value& value, std::optional<bool>* out) {
   if (value == "on" || value == true) {
@@ -141,26 +139,25 @@ Status PatchOne(const std::string& name, const json::value& value, rebalance::Ch
 
 }  // namespace
 
-json::object SettingsJson(const rebalance::PlacementState& state) {
+admin::Settings SettingsOf(const rebalance::PlacementState& state) {
   const rebalance::Settings& settings = state.settings();
-  json::object all{{"rebalance", Switch(settings.rebalance)},
-                   {"repair", Switch(settings.repair)},
-                   {"drain", Switch(settings.drain)},
-                   {"replicas", settings.replicas},
-                   {"threshold_percent", settings.threshold_percent},
-                   {"move_rate_bytes_per_s", settings.move_rate_bytes_per_s},
-                   {"moves_per_disk", settings.moves_per_disk},
-                   {"dead_node_delay_s", settings.dead_node_delay_s},
-                   {"switch_wait_ms", settings.switch_wait_ms},
-                   {"move_stall_s", settings.move_stall_s}};
-  all["move_verify"] = rebalance::MoveVerifyName(settings.move_verify);
-  all["leader_zones"] = json::array(settings.leader_zones.begin(), settings.leader_zones.end());
-  all["split"] = Switch(settings.split.automatic);
-  all["split_bytes"] = settings.split.bytes;
-  all["split_ops_per_s"] = settings.split.ops_per_s;
-  all["disk_high_percent"] = settings.disk_high_percent;
-  all["follower_reads"] = Switch(settings.follower_reads);
-  return all;
+  return {.rebalance = {settings.rebalance},
+          .repair = {settings.repair},
+          .drain = {settings.drain},
+          .replicas = settings.replicas,
+          .threshold_percent = settings.threshold_percent,
+          .move_rate_bytes_per_s = settings.move_rate_bytes_per_s,
+          .moves_per_disk = settings.moves_per_disk,
+          .dead_node_delay_s = settings.dead_node_delay_s,
+          .switch_wait_ms = settings.switch_wait_ms,
+          .move_stall_s = settings.move_stall_s,
+          .move_verify = std::string(rebalance::MoveVerifyName(settings.move_verify)),
+          .leader_zones = settings.leader_zones,
+          .split = {settings.split.automatic},
+          .split_bytes = settings.split.bytes,
+          .split_ops_per_s = settings.split.ops_per_s,
+          .disk_high_percent = settings.disk_high_percent,
+          .follower_reads = {settings.follower_reads}};
 }
 
 Result<rebalance::PlacementChange> ReadSettings(const json::object& patch,
@@ -203,13 +200,13 @@ Result<rebalance::PlacementChange> ReadSettings(const json::object& patch,
 }
 
 AdminResponse AdminProblem(const Problem& problem, std::string_view detail) {
-  const json::object body{{"title", problem.title},
-                          {"status", problem.status},
-                          {"detail", detail},
-                          {"code", problem.code},
-                          {"retryable", problem.retryable},
-                          {"outcome", problem.unknown ? "unknown" : "not_applied"}};
-  return {problem.status, {}, ToUtf8(json::serialize(body)), {}};
+  const admin::Problem body{.title = std::string(problem.title),
+                            .status = problem.status,
+                            .detail = std::string(detail),
+                            .code = std::string(problem.code),
+                            .retryable = problem.retryable,
+                            .outcome = problem.unknown ? "unknown" : "not_applied"};
+  return {problem.status, {}, ToUtf8(json::serialize(ToJson(body))), {}};
 }
 
 AdminResponse AdminProblem(Errc code, const std::string& detail) {

@@ -9,13 +9,12 @@
 #include <vector>
 
 #include "kv/base/check.h"
+#include "kv/json/admin_store.h"
 #include "server/node/admin/admin_impl.h"
 #include "server/node/read_snapshot/read_snapshot_steps.h"
 
 namespace decree::node {
 namespace {
-
-namespace json = boost::json;
 
 struct SnapshotQuery {
   bool releases = false;
@@ -105,7 +104,7 @@ class SnapshotSurvey : public std::enable_shared_from_this<SnapshotSurvey> {
         if (unanswered_.contains(holder)) snapshot.nodes.insert(holder);
       }
     }
-    query_.releases ? ReleaseAll() : Answer(ListJson());
+    query_.releases ? ReleaseAll() : Answer(List());
   }
 
   // A node that did not list its snapshots may still release those that others know of.
@@ -127,58 +126,49 @@ class SnapshotSurvey : public std::enable_shared_from_this<SnapshotSurvey> {
 
   void OnReleased() {
     DECREE_CHECK(pending_ > 0);
-    if (--pending_ == 0) Answer({{"released", snapshots_.size()}});
+    if (--pending_ == 0) Answer(admin::ReleasedSnapshots{snapshots_.size()});
   }
 
   bool Reveals(const Snapshot& snapshot) const {
     return !query_.viewer || (*query_.viewer != 0 && *query_.viewer == snapshot.whole.lease.owner);
   }
 
-  json::object SnapshotJson(const Snapshot& snapshot) const {
+  admin::Snapshot Describe(const Snapshot& snapshot) const {
     const HeldSnapshot& whole = snapshot.whole;
-    json::value id;
-    json::value owner;
-    if (Reveals(snapshot) && !whole.lease.id.empty()) id = whole.lease.id;
+    admin::Snapshot shown{.prefix = whole.lease.prefix,
+                          .age_s = static_cast<double>(whole.age_ms) / 1000,
+                          .ttl_s = static_cast<double>(whole.lease.ttl_ms) / 1000,
+                          .memory_bytes = whole.memory_bytes,
+                          .keeps_old_data = whole.keeps_old_data};
+    if (Reveals(snapshot) && !whole.lease.id.empty()) shown.id = whole.lease.id;
     if (Reveals(snapshot) && whole.lease.owner != 0) {
-      owner = whole.owner_name.empty() ? "(unknown token)" : whole.owner_name;
+      shown.owner = whole.owner_name.empty() ? "(unknown token)" : whole.owner_name;
     }
-    json::array nodes;
-    for (const NodeId node : snapshot.nodes) nodes.emplace_back(node.value);
-    return {{"id", std::move(id)},
-            {"prefix", whole.lease.prefix},
-            {"age_s", static_cast<double>(whole.age_ms) / 1000},
-            {"ttl_s", static_cast<double>(whole.lease.ttl_ms) / 1000},
-            {"owner", std::move(owner)},
-            {"memory_bytes", whole.memory_bytes},
-            {"keeps_old_data", whole.keeps_old_data},
-            {"nodes", std::move(nodes)}};
+    for (const NodeId node : snapshot.nodes) shown.nodes.push_back(node.value);
+    return shown;
   }
 
-  json::object ListJson() const {
+  admin::Snapshots List() const {
     std::vector<const Snapshot*> oldest_first;
     oldest_first.reserve(snapshots_.size());
     for (const auto& [number, snapshot] : snapshots_) oldest_first.push_back(&snapshot);
     std::ranges::sort(oldest_first, std::greater(), [](const Snapshot* snapshot) {
       return std::pair(snapshot->whole.age_ms, snapshot->whole.lease.number);
     });
-    json::object answer{{"snapshots", json::array()}};
+    admin::Snapshots answer;
     for (const Snapshot* snapshot : oldest_first) {
-      answer["snapshots"].as_array().emplace_back(SnapshotJson(*snapshot));
-      if (!Reveals(*snapshot)) {
-        answer["note"] = "to see all IDs and owners, use the role admin";
-      }
+      answer.snapshots.push_back(Describe(*snapshot));
+      if (!Reveals(*snapshot)) answer.note = "to see all IDs and owners, use the role admin";
     }
     return answer;
   }
 
-  void Answer(json::object answer) const {
-    json::array unanswered;
+  template <class Resource>
+  void Answer(Resource answer) const {
     for (const auto& [node, why] : unanswered_) {
-      unanswered.emplace_back(
-          json::object{{"node", node.value}, {"detail", "node " + ToString(node) + " " + why}});
+      answer.unanswered.push_back({node.value, "node " + ToString(node) + " " + why});
     }
-    answer["unanswered"] = std::move(unanswered);
-    done_(AdminOk(answer));
+    done_(AdminOk(ToJson(answer)));
   }
 
   const SnapshotQuery query_;

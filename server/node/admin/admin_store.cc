@@ -1,4 +1,6 @@
 // The routes of restores, shutdowns and scheduled backups: the schema Store of openapi.yaml.
+#include "kv/json/admin_store.h"
+
 #include <algorithm>
 #include <utility>
 
@@ -44,13 +46,18 @@ class BodyReader {
   Status status_;
 };
 
-json::value ScheduleJson(const rebalance::BackupScheduleRecord& schedule) {
-  if (schedule.location.empty()) return nullptr;
-  return {{"location", schedule.location},
-          {"every_ms", schedule.every_ms},
-          {"time", schedule.backup_time_ms},
-          {"content", ToHex64(schedule.content)}};
+std::optional<admin::BackupSchedule> ScheduleOf(const rebalance::BackupScheduleRecord& schedule) {
+  if (schedule.location.empty()) return std::nullopt;
+  return admin::BackupSchedule{schedule.location, schedule.every_ms, schedule.backup_time_ms,
+                               ToHex64(schedule.content)};
 }
+
+std::string ShutdownName(const rebalance::PlacementState& state) {
+  const auto phase = static_cast<std::size_t>(state.store().status.shutdown);
+  return std::string(kShutdownPhaseNames.at(phase));
+}
+
+}  // namespace
 
 Status CheckLevel8(const rebalance::PlacementState& state) {
   if (state.format_level() >= kFormatLevel8) return {};
@@ -58,30 +65,18 @@ Status CheckLevel8(const rebalance::PlacementState& state) {
                "this needs format level 8; upgrade every node, and finalize the upgrade");
 }
 
-std::string_view ShutdownName(const rebalance::PlacementState& state) {
-  return kShutdownPhaseNames.at(static_cast<std::size_t>(state.store().status.shutdown));
-}
-
-}  // namespace
-
-json::object RestoreJson(const rebalance::StoreRecord& store) {
-  return {{"state", kRestorePhaseNames.at(static_cast<std::size_t>(store.status.restore))},
-          {"attempt", store.attempt},
-          {"backup", store.backup},
-          {"automatic", store.automatic}};
-}
-
 // Under "tokens", which only the role admin may read, the settings include their hashes.
 void Impl::GetStore(AdminCall&& call) {
   const rebalance::PlacementState& state = *port.state();
   const StoreStatus& status = state.store().status;
   const bool with_tokens = call.target.collection == "tokens";
-  call.done(AdminOk({{"id", ToHex64(status.id != 0 ? status.id : state.cluster().value)},
-                     {"generation", status.generation},
-                     {"restore", RestoreJson(state.store())},
-                     {"shutdown", ShutdownName(state)},
-                     {"schedule", ScheduleJson(state.backup_schedule())},
-                     {"settings", ToBase64(state.SaveSettings(with_tokens))}}));
+  const admin::Store store{.id = ToHex64(status.id != 0 ? status.id : state.cluster().value),
+                           .generation = status.generation,
+                           .restore = RestoreOf(state.store()),
+                           .shutdown = ShutdownName(state),
+                           .schedule = ScheduleOf(state.backup_schedule()),
+                           .settings = ToBase64(state.SaveSettings(with_tokens))};
+  call.done(AdminOk(ToJson(store)));
 }
 
 void Impl::ChangeStore(AdminCall&& call) {
@@ -111,7 +106,7 @@ void Impl::ChangeStore(AdminCall&& call) {
     // The caller of a restore then expects every node to refuse or admit clients, and to know the
     // restored tokens.
     AwaitMap(version, deadline, [call = std::move(call), attempt = result.version](bool) {
-      call.done(AdminOk({{"attempt", attempt}}));
+      call.done(AdminOk(ToJson(admin::StoreChange{attempt})));
     });
   });
 }
@@ -131,7 +126,7 @@ void Impl::ChangeShutdown(AdminCall&& call) {
     if (result.code != Errc::kOk) return call.FailAfter(result, /*repeatable=*/true);
     if (!port.state()) return call.FailHere(NoPlacementLeader());
     const AdminResponse answer =
-        AdminOk({{"number", result.version}, {"shutdown", ShutdownName(*port.state())}});
+        AdminOk(ToJson(admin::Shutdown{result.version, ShutdownName(*port.state())}));
     AwaitMap(port.state()->version(), deadline, [call, answer](bool known) {
       if (known) return call.done(answer);
       call.FailHere({Errc::kUnavailable, "not every node has confirmed the shutdown"});

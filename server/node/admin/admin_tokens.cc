@@ -2,6 +2,7 @@
 // only into backups.
 #include <algorithm>
 
+#include "kv/json/admin_store.h"
 #include "rebalance/placement/display_text.h"
 #include "server/node/admin/admin_impl.h"
 
@@ -11,9 +12,8 @@ namespace {
 namespace json = boost::json;
 using Impl = AdminService::Impl;
 
-json::object TokenJson(const TokenEntry& token) {
-  return {
-      {"name", token.name}, {"role", RoleName(token.access.role)}, {"prefix", token.access.prefix}};
+admin::Token TokenResource(const TokenEntry& token) {
+  return {token.name, std::string(RoleName(token.access.role)), token.access.prefix};
 }
 
 Result<std::string> ReadText(const json::object& fields, const char* name) {
@@ -50,15 +50,18 @@ void AddNote(std::string& notes, const std::string& what, const std::vector<Node
 }  // namespace
 
 void Impl::GetTokens(AdminCall&& call) {
-  json::array tokens;
-  for (const auto& [name, token] : port.state()->tokens()) tokens.push_back(TokenJson(token));
-  call.done(AdminOk(json::object{{"tokens", std::move(tokens)}}));
+  admin::Tokens listed;
+  for (const auto& [name, token] : port.state()->tokens()) {
+    listed.tokens.push_back(TokenResource(token));
+  }
+  call.done(AdminOk(ToJson(listed)));
 }
 
 void Impl::PutToken(AdminCall&& call) {
   const Result<TokenEntry> token = ReadToken(call);
   if (!token) return call.Fail(token.error());
-  ChangeTokens(std::move(call), rebalance::SetToken{*token}, TokenJson(*token), true);
+  ChangeTokens(std::move(call), rebalance::SetToken{*token},
+               ToJson(TokenResource(*token)).as_object(), true);
 }
 
 void Impl::DeleteToken(AdminCall&& call) {

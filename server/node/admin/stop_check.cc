@@ -66,13 +66,25 @@ void AwaitFreshReports(PlacementPort& port, const PlacementLeader& leader, Durat
   PollReports(port, leader, now, now + max_wait, std::move(then));
 }
 
+std::string DescribeTolerance(int nodes) {
+  DECREE_CHECK(nodes >= 0);
+  if (nodes == 0) return "the loss of one more node can stop the cluster";
+  return "the cluster survives the loss of " + std::to_string(nodes) +
+         (nodes == 1 ? " more node" : " more nodes");
+}
+
 StopVerdict JudgeStop(PlacementPort& port, const PlacementLeader& leader,
                       const std::set<NodeId>& stopped) {
   DECREE_CHECK(leader.running() && !stopped.empty());
-  std::string without = stopped.size() == 1 ? " without node " : " without nodes ";
-  for (const NodeId node : stopped)
-    without += (node == *stopped.begin() ? "" : ", ") + ToString(node);
-  StopVerdict verdict{GroupsThatWouldStop(CautiousView(port, leader), stopped)};
+  const std::string without = " without " + rebalance::NameNodes(stopped);
+  const rebalance::ClusterView view = CautiousView(port, leader);
+  StopVerdict verdict{GroupsThatWouldStop(view, stopped)};
+  int margin = MarginOf(view, kPlacementShard, stopped);
+  for (const rebalance::ShardRecord& shard : view.state->shards()) {
+    margin = std::min(margin, MarginOf(view, shard.id, stopped));
+  }
+  verdict.survives = margin < 0 ? "the cluster does not keep all quorums" + without
+                                : without.substr(1) + ", " + DescribeTolerance(margin);
   verdict.reason = verdict.groups.empty()
                        ? "every shard and the placement group can write" + without
                        : rebalance::NameGroups(verdict.groups) + " could not write" + without;

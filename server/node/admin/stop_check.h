@@ -18,7 +18,10 @@ void AwaitFreshReports(PlacementPort& port, const PlacementLeader& leader, Durat
 struct StopVerdict {
   std::vector<ShardId> groups;  // that could not write
   std::string reason;
+  std::string survives;  // what further losses every group would survive
 };
+// "the cluster survives the loss of 1 more node"
+std::string DescribeTolerance(int nodes);
 // Only while `leader` runs. A node that has missed two reports counts as down, and a link
 // that one of its ends complains about as cut.
 StopVerdict JudgeStop(PlacementPort& port, const PlacementLeader& leader,

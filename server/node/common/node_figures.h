@@ -98,6 +98,7 @@ struct ClusterCounts {
   std::size_t nodes_up = 0;
   std::size_t nodes_total = 0;  // without those that were removed
   std::size_t shards_healthy = 0;
+  std::size_t shards_unavailable = 0;  // their usable voters are no majority
   std::size_t shards_under_replicated = 0;
   std::size_t shards_leaderless = 0;
   std::size_t shards_sweeping = 0;

@@ -86,7 +86,7 @@ class Control {
   ClockMonitor clocks_;
   Reporter reporter_;
   PlacementDesk desk_{*node_, restores_, clocks_, relay_, backups_};
-  PlacementService placement_{*node_, maps_, desk_, link_, duplicates_, identity_, tokens_};
+  PlacementService placement_{*node_, maps_, desk_, link_, duplicates_, identity_, tokens_, peers_};
   ControlDispatcher dispatcher_;
 
   std::function<void(Status)> ready_;

@@ -24,7 +24,9 @@ struct CheckedShard;
 // What comparisons and restored disks have revealed about the replicas.
 struct ReplicaFindings {
   struct Alarm {
-    ShardId shard;
+    std::string kind;
+    NodeId node;  // 0: it concerns no single node
+    std::optional<ShardId> shard;
     std::string reason;
   };
   std::vector<Alarm> alarms;

@@ -36,10 +36,11 @@ void RepeatedCopies::AddAlarms(ReplicaFindings& findings, Instant now) const {
   for (const auto& [key, fetch] : fetches_) {
     if (fetch.copies == 1 || now - fetch.seen_at >= kForgetAfter) continue;
     findings.alarms.push_back(
-        {key.shard, "the replica on node " + ToString(fetch.node) + " needed copy " +
-                        std::to_string(fetch.copies) +
-                        " because no replica has retained the log since the previous copy; if "
-                        "this goes on, move the replica to a faster disk or node"});
+        {"copy_repeated", fetch.node, key.shard,
+         "the replica on node " + ToString(fetch.node) + " needed copy " +
+             std::to_string(fetch.copies) +
+             " because no replica has retained the log since the previous copy; if "
+             "this goes on, move the replica to a faster disk or node"});
   }
 }
 

@@ -108,8 +108,8 @@ void StaleReplacer::Replace(ShardId shard, const ReplicaPlace& place) {
   const auto end = Begin(shard, place.disk);
   auto then = [this, move, place, end](bool equal) {
     const rebalance::PlacementState* state = port_.state();
-    const bool wanted =
-        state != nullptr && state->settings().repair && port_.IsStale(move.shard, place);
+    const bool wanted = state != nullptr && state->settings().repair && !state->moves_paused() &&
+                        port_.IsStale(move.shard, place);
     if (!equal || !wanted) return end();
     port_.Propose(move, [end](const CommandResult&) { end(); });
   };
@@ -133,10 +133,11 @@ std::function<void()> StaleReplacer::Begin(ShardId shard, Incarnation disk) {
 void StaleReplacer::AddFindings(ReplicaFindings& findings) const {
   for (const auto& [node, report] : reports_()) {
     if (!leader_.Alive(node)) continue;
-    if (!report.warning.empty()) findings.alarms.push_back({kPlacementShard, report.warning});
+    if (!report.warning.empty())
+      findings.alarms.push_back({"node_restored", node, {}, report.warning});
     if (report.stale.empty()) continue;
     findings.stale_replicas += report.stale.size();
-    findings.alarms.push_back({report.stale.front().key.shard,
+    findings.alarms.push_back({"node_restored", node, report.stale.front().key.shard,
                                "node " + ToString(node) + " was restored from an old snapshot; " +
                                    std::to_string(report.stale.size()) +
                                    " of its replicas do not vote until they are replaced"});

@@ -56,8 +56,7 @@ TEST(BenchTimelineTest, EachSecondHasItsOwnPercentiles) {
 }
 
 TEST(BenchTimelineTest, AMoveIsToldInSecondsOfTheRun) {
-  const json::value move{
-      {"shard", 3}, {"stage", "done"}, {"created", 11'500}, {"finished", 12'000}};
+  const admin::Move move{.stage = "done", .created = 11'500, .finished = 12'000};
   const json::object span = MoveSpanJson(move, 10'000);
   EXPECT_EQ(span.at("from_s"), 1.5);
   EXPECT_EQ(span.at("to_s"), 2.0);

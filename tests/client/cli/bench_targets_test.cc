@@ -68,7 +68,7 @@ TEST(BenchTargetsTest, KeepingUpWithAFixedRateIsNotShownAsAMetTarget) {
     return Lookup(RebalanceReport(run, nullptr), "/targets/0");
   };
   EXPECT_EQ(Field(target_of(1000, false), "met_text"), "not judged at a fixed rate");
-  EXPECT_EQ(At(target_of(1000, false), "met"), true) << "--judge and scripts read it";
+  EXPECT_EQ(At(target_of(1000, false), "met"), nullptr);
   EXPECT_EQ(Field(target_of(900, false), "met_text"), "no");
   EXPECT_EQ(Field(target_of(1000, true), "met_text"), "yes");
 }
@@ -108,7 +108,9 @@ TEST(BenchTargetsTest, CalmIntervalsThatDisagreeAreTooNoisyToJudge) {
   EXPECT_NE(Field(report, "headline").find("too noisy to judge"), std::string::npos);
   EXPECT_EQ(Lookup(report, "/targets/0/met_text"), "too noisy to judge");
   EXPECT_EQ(Lookup(report, "/targets/1/met_text"), "too noisy to judge");
-  EXPECT_EQ(Lookup(report, "/targets/1/met"), false) << "the lower p99 is the reference";
+  EXPECT_EQ(Lookup(report, "/targets/1/met"), nullptr);
+  EXPECT_NEAR(Number(Lookup(report, "/targets/1"), "reached"), 2, 0.1)
+      << "the lower p99 is the reference";
   EXPECT_EQ(Lookup(report_of(300), "/targets/1/met_text"), "no") << "missed against either side";
 }
 

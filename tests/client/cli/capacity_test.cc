@@ -79,7 +79,7 @@ TEST(BenchCapacityTest, ASlowRiseIsNotSteady) {
 
 TEST(BenchCapacityTest, AJoinWaitsOnlyForSplitsThatWillCome) {
   const auto expects = [](const std::string& split) {
-    return ExpectsSplit(json::parse(R"({"splits_pending": [)" + split + "]}"));
+    return ExpectsSplit(*ParseJson<admin::Cluster>(R"({"splits_pending": [)" + split + "]}"));
   };
   EXPECT_TRUE(expects(R"({"rule": "split_pending", "starts_in_s": 9})"));
   EXPECT_TRUE(expects(R"({"rule": "compacting", "starts_in_s": null})"));

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "bench/cluster/results/report_fields.h"
 #include "client/cli/context.h"
 #include "tests/client/fake_server.h"
 
@@ -40,8 +41,9 @@ class CheckCommandTest : public ::testing::Test {
     if (splits_.contains(shard)) shards_.emplace_back(json::object{{"id", splits_.at(shard)}});
     json::array replicas{{{"node", 1}, {"digest", "aa"}, {"rows", 1}},
                          {{"node", 2}, {"digest", shard == differs_ ? "bb" : "aa"}, {"rows", 1}}};
-    response.body = json::serialize(
-        json::object{{"shard", shard}, {"equal", shard != differs_}, {"replicas", replicas}});
+    response.body = json::serialize(json::object{{"shard", ToJson(ShardNamed(shard))},
+                                                 {"equal", shard != differs_},
+                                                 {"replicas", replicas}});
     return response;
   }
 

@@ -22,23 +22,22 @@ TEST(MoveProgressTest, TheEtaFollowsTheObservedRate) {
 }
 
 TEST(MoveProgressTest, PlannedMovesCountUnlessTheyAreSwitchedOff) {
-  const json::value active = json::parse(R"({"moves":[{"bytes_total":10,"bytes_done":4}]})");
-  json::value plan = json::parse(R"({"more":3,"bytes":1300,"rejected":[],"moves":[
-      {"shard":1,"from":1,"to":2,"bytes":100},{"shard":2,"from":1,"to":2,"bytes":200}]})");
-  EXPECT_EQ(RemainingInCluster(active, plan).moves, 6);
-  EXPECT_EQ(RemainingInCluster(active, plan).bytes, 1306);
-  plan.at("rejected") = json::parse(R"([{"shard":1,"from":1,"to":2,"rule":"in_flight_limit"},
-                                        {"shard":2,"from":1,"to":2,"rule":"switched_off"}])");
-  EXPECT_EQ(RemainingInCluster(active, plan).moves, 2);
-  EXPECT_EQ(RemainingInCluster(active, plan).bytes, 106);
+  const admin::Moves active{{{.bytes_total = 10, .bytes_done = 4}}};
+  admin::Plan plan{.more = 3, .bytes = 1300};
+  plan.moves = {{.shard = {1}, .from = 1, .to = 2, .bytes = 100},
+                {.shard = {2}, .from = 1, .to = 2, .bytes = 200}};
+  EXPECT_EQ(RemainingInCluster(active, &plan).moves, 6);
+  EXPECT_EQ(RemainingInCluster(active, &plan).bytes, 1306);
+  plan.rejected = {{{1}, 1, 2, "in_flight_limit"}, {{2}, 1, 2, "switched_off"}};
+  EXPECT_EQ(RemainingInCluster(active, &plan).moves, 2);
+  EXPECT_EQ(RemainingInCluster(active, &plan).bytes, 106);
   EXPECT_EQ(RemainingInCluster(active, nullptr).moves, 1);
 }
 
 TEST(MoveProgressTest, ADrainEndsOnlyWhenTheNodeIsDrained) {
-  const json::value active =
-      json::parse(R"({"moves":[{"from":2,"bytes_done":30},{"from":1,"bytes_done":5}]})");
+  const admin::Moves active{{{.from = 2, .bytes_done = 30}, {.from = 1, .bytes_done = 5}}};
   const auto on = [&active](const char* node) {
-    return RemainingOnNode(active, json::parse(node));
+    return RemainingOnNode(active, *ParseJson<admin::Node>(node));
   };
   EXPECT_EQ(on(R"({"id":2,"state":"draining","replicas":4,"bytes":100})").moves, 4);
   EXPECT_EQ(on(R"({"id":2,"state":"draining","replicas":4,"bytes":100})").bytes, 70);

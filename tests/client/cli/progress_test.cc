@@ -34,20 +34,20 @@ TEST(ProgressTest, AFileGetsWholeLinesAndFewOfThem) {
 }
 
 TEST(MoveViewTest, AMoveHasABarUntilItEnds) {
-  json::value move = json::parse(
-      R"({"id":7,"shard":3,"from":1,"to":4,"stage":"snapshot","bytes_total":4096,
-          "bytes_done":1024})");
+  admin::Move move{.id = 7, .shard = {3}, .from = 1, .to = 4, .stage = "snapshot"};
+  move.bytes_total = 4096;
+  move.bytes_done = 1024;
   EXPECT_EQ(MoveLineWithBar(move),
             "[####............] move 7: shard 3, 1 -> 4, snapshot, 1.0 KiB of 4.0 KiB");
-  move.as_object()["stage"] = "done";
+  move.stage = "done";
   EXPECT_EQ(MoveLineWithBar(move), MoveLine(move));
 }
 
 TEST(MoveViewTest, TablesPreferDisplayTextAndPlainRowsKeepStoredText) {
-  json::value move = json::parse(R"({"error":"stored","error_text":"reworded"})");
+  admin::Move move{.error = "stored", .error_text = "reworded"};
   EXPECT_EQ(MoveRow(move, Format::kTable).back(), "reworded");
   EXPECT_EQ(MoveRow(move, Format::kPlain).back(), "stored");
-  move.as_object().erase("error_text");
+  move.error_text.reset();
   EXPECT_EQ(MoveRow(move, Format::kTable).back(), "stored") << "from an older node";
 }
 

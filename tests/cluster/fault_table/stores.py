@@ -133,7 +133,7 @@ class Decree(Store):
 
     def alarms(self) -> set[str]:
         status = self.nodes[0].get_json("/v1/admin/cluster", 0)
-        return {alarm.get("kind") or "other" for alarm in status["alarms"]}
+        return {alarm["kind"] for alarm in status["alarms"]}
 
     def tag_led_by(self, node: Node) -> tuple[str, int]:
         led = self._led_by(node)

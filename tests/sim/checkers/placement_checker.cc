@@ -30,6 +30,7 @@ void PlacementChecker::Applied(ReplicaKey key, Slot applied, const rebalance::Pl
   if (applied <= latest_) return;
   latest_ = applied;
   replicas_ = state.settings().replicas;
+  moves_paused_ = state.moves_paused();
   active_.clear();
   for (const rebalance::MoveRecord* move : state.ActiveMoves()) active_[move->id] = *move;
 }

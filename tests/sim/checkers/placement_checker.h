@@ -33,6 +33,7 @@ class PlacementChecker {
   const std::map<MoveId, rebalance::MoveRecord>& active() const { return active_; }
   std::vector<MoveId> Paused() const;                   // of them
   std::uint32_t replicas() const { return replicas_; }  // the setting, by the same replica
+  bool moves_paused() const { return moves_paused_; }   // likewise
 
  private:
   struct Seen {  // of one replica in one life; a snapshot takes it forward
@@ -49,6 +50,7 @@ class PlacementChecker {
   Slot latest_;
   std::map<MoveId, rebalance::MoveRecord> active_;
   std::uint32_t replicas_ = 0;
+  bool moves_paused_ = false;
 };
 
 }  // namespace decree::sim

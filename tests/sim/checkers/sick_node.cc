@@ -149,7 +149,9 @@ class SickNodeRun {
                                     with_.sickness <= Sickness::kHangingReads);
     for (boost::json::value& value : List("cluster", "alarms")) {
       boost::json::object& alarm = value.as_object();
-      if (alarm["kind"].is_null()) continue;  // of a move
+      if (!alarm["move"].is_null() || alarm["kind"] == "replicas_differ" ||
+          alarm["kind"] == "copy_repeated")
+        continue;
       if (alarm["node"] != sick_ && alarm["peer"] != sick_)
         world_.Fail("an alarm blames a healthy node: " + serialize(alarm["reason"]));
       raised = raised || kinds.contains(alarm["kind"].as_string().c_str());

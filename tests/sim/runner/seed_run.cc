@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "tests/sim/checkers/availability.h"
 #include "tests/sim/checkers/busy_move.h"
 #include "tests/sim/checkers/damaged_move.h"
 #include "tests/sim/checkers/final_checks.h"
@@ -323,6 +324,9 @@ SeedReport RunSeed(const RunOptions& options) {
   } else if (options.seed % kPeriod == kPeriod / 2) {
     problem = CheckBusyMove(options.seed, static_cast<BusyMoveKind>(turn % kBusyMoveKinds));
     ++report.compared["busy moves"];
+  } else if (options.seed % kPeriod == 1) {
+    problem = CheckReportedAvailability(options.seed).problem;
+    ++report.compared["reports of availability"];
   } else if (options.seed % kPeriod == 2) {
     problem = CheckFirstWrites(options.seed);
     ++report.compared["new clusters"];

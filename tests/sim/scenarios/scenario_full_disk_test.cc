@@ -39,7 +39,7 @@ TEST_F(FullDiskScenarioTest, WhenAllAreFullOnlyGrowthIsRefusedUntilThereIsSpace)
   Set({1, 2, 3}, SpacePressure::kCritical);
   EXPECT_EQ(Put("new"), Errc::kNoSpace);
   EXPECT_EQ(AwaitLeader(0), leader_);
-  EXPECT_EQ(CountAlarms(), 3U);
+  EXPECT_EQ(CountAlarms(), 4U) << "each disk, and the shards that cannot write";
   EXPECT_EQ(cluster_->Get(leader_, "new").code, Errc::kNotFound);
   EXPECT_EQ(cluster_->Get(leader_, "old").code, Errc::kOk);
   EXPECT_EQ(Delete(OthersThan(leader_).front(), "old"), Errc::kOk) << "in a new session";

@@ -49,9 +49,10 @@ TEST_F(PlacementScenarioTest, TheStopCheckSeesANodeThatHasJustDied) {
   cluster_->node(3).Crash();
   EXPECT_FALSE(MayStop("2"));
   EXPECT_TRUE(MayStop("3"));
-  EXPECT_EQ(Post("nodes/2:drain", R"({"for_s":60,"safe":true})").status, 409U);
+  EXPECT_EQ(Post("nodes/2:drain", R"({"for_s":60})").status, 409U);
+  EXPECT_EQ(Post("nodes/2:drain", R"({"for_s":60,"dry_run":true})").status, 200U);
   EXPECT_EQ(StateOf(2), "up");
-  EXPECT_THAT(Post("nodes/2:drain", R"({"for_s":60})").body,
+  EXPECT_THAT(Post("nodes/2:drain", R"({"for_s":60,"safe":false})").body,
               testing::HasSubstr(
                   "the placement group and shards 0, 1, 2, 3 could not write without node 2"));
   EXPECT_EQ(StateOf(2), "draining");

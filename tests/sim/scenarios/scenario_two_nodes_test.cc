@@ -31,7 +31,7 @@ class TwoNodesScenarioTest : public ScenarioTest {
 
 TEST_F(TwoNodesScenarioTest, MaintenanceMovesTheVotesEachWay) {
   for (const MachineId node : {1U, 2U}) {
-    Post(node, ":drain", R"({"for_s":600})");
+    Post(node, ":drain", R"({"for_s":600,"safe":false})");
     world_.RunFor(5 * kSeconds);
     ASSERT_NO_FATAL_FAILURE(ExpectServiceWithout(node));
   }
@@ -41,7 +41,7 @@ TEST_F(TwoNodesScenarioTest, MaintenanceMovesTheVotesEachWay) {
 
 TEST_F(TwoNodesScenarioTest, AHandoverThatIsRolledBackKeepsTheSecondCopy) {
   cluster_->node(2).Crash();
-  Post(1, ":drain", R"({"for_s":600})");
+  Post(1, ":drain", R"({"for_s":600,"safe":false})");
   ASSERT_TRUE(WaitUntil([&] { return cluster_->MoveStages()["rolled_back"] > 0; }, 30 * kSeconds));
   cluster_->BootAll();
   world_.RunFor(30 * kSeconds);
@@ -54,7 +54,7 @@ TEST_F(TwoNodesScenarioTest, AHandoverThatIsRolledBackKeepsTheSecondCopy) {
 TEST_F(TwoNodesScenarioTest, AHandoverSurvivesACrashOfEitherNode) {
   for (std::uint32_t round = 0; round < 8; ++round) {
     const MachineId node = 1 + round % 2;
-    Post(node, ":drain", R"({"for_s":600})");
+    Post(node, ":drain", R"({"for_s":600,"safe":false})");
     for (int step = 0; step < 5000 && cluster_->LeaderOf(kPlacementShard) == node; ++step) {
       world_.RunFor(1 * kMillis);
     }

@@ -203,11 +203,13 @@ void Operator::Cancel(MachineId door, Random random) {
 
 // Whatever the pause is answered, it may have been heard.
 void Operator::Rest(MachineId door, Random random, Nanos patience) {
-  WithSomeMove(door, random, [=, this](const std::string& move) {
+  const auto pause = [=, this](const std::string& move) {
     Ask(door, "rest", {"POST", move + ":pause", ""});
     resting_.insert(move);
     world_.After(patience, [this, move] { Resume(move); });
-  });
+  };
+  WithSomeMove(door, random, pause);
+  if (Random(random.state() ^ 0x7061757365).Chance(0.2)) pause("/v1/admin/moves");
 }
 
 void Operator::Resume(const std::string& move) {
@@ -216,7 +218,7 @@ void Operator::Resume(const std::string& move) {
   const auto door = cluster_.AnyUp();
   if (!door) return;
   Ask(*door, "resume", {"POST", move + ":resume", ""}, [this, move](const AdminResponse& answer) {
-    const bool ended = answer.status == 404 || answer.status == 409;
+    const bool ended = answer.status == 404 || answer.status == 409 || answer.status == 422;
     if (ended || answer.status == 200) resting_.erase(move);
   });
 }
@@ -253,7 +255,8 @@ void Operator::ChangeSettings(MachineId door, Random random) {
 
 void Operator::AskNode(MachineId door, std::uint64_t node, const std::string& action,
                        const std::string& body) {
-  Ask(door, action, {"POST", "/v1/admin/nodes/" + std::to_string(node) + ":" + action, body});
+  const std::string target = "/v1/admin/nodes/" + std::to_string(node) + ":" + action;
+  Ask(door, action, {"POST", target, action == "drain" ? R"({"safe":false})" : body});
 }
 
 void Operator::Drain(MachineId door, MachineId machine, Random random, Nanos patience) {
@@ -269,7 +272,7 @@ void Operator::Drain(MachineId door, MachineId machine, Random random, Nanos pat
     });
   }
   if (random.Chance(0.25)) {  // of its leaderships, and for a while
-    const json::object body{{"for_s", random.Between(1, 10)}};
+    const json::object body{{"for_s", random.Between(1, 10)}, {"safe", false}};
     const std::string target = "/v1/admin/nodes/" + std::to_string(node) + ":drain";
     return Ask(door, "maintain", {"POST", target, json::serialize(body)});
   }
@@ -379,6 +382,9 @@ void Operator::SettleDown(Nanos at_most) {
     world_.Fail("a paused move cannot be resumed");
   }
   // A pause that was given up may have been heard after it was taken back.
+  if (cluster_.network().core_checker().placement().moves_paused()) {
+    Insist("POST", "/v1/admin/moves:resume", "", deadline);
+  }
   for (const MoveId move : cluster_.network().core_checker().placement().Paused()) {
     Insist("POST", "/v1/admin/moves/" + ToString(move) + ":resume", "", deadline);
   }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "kv/base/utf8.h"
+#include "kv/json/admin_moves.h"
 #include "server/net/http/http_metrics.h"
 
 namespace decree::net {
@@ -25,12 +26,9 @@ std::string FormatEvent(const std::string& name, const std::string& data) {
 
 // Where the log goes on after these; empty: there are none.
 std::string NextDecrees(const std::string& body) {
-  boost::system::error_code bad;
-  const json::value told = json::parse(body, bad);
-  const json::value* const decrees = bad ? nullptr : told.as_object().if_contains(kDecrees);
-  if (decrees == nullptr || decrees->as_array().empty()) return {};
-  const json::value& slot = decrees->as_array().back().at("slot");
-  return "/v1/admin/decrees?from=" + std::to_string(slot.to_number<std::uint64_t>() + 1);
+  const auto told = ParseJson<admin::Decrees>(body);
+  if (!told || told->decrees.empty()) return {};
+  return "/v1/admin/decrees?from=" + std::to_string(told->decrees.back().slot + 1);
 }
 
 }  // namespace

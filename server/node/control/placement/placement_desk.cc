@@ -129,7 +129,7 @@ ReplicaFindings PlacementDesk::Findings() {
   replacer_.AddFindings(findings);
   repeated_copies_.AddAlarms(findings, executor().Now());
   for (const auto& [shard, difference] : check_.Differences()) {
-    findings.alarms.push_back({shard, difference});
+    findings.alarms.push_back({"replicas_differ", {}, shard, difference});
     findings.differing.insert(shard);
   }
   return findings;

@@ -7,9 +7,10 @@
 #include "kv/base/bug.h"
 #include "kv/base/mark.h"
 #include "rebalance/placement/founding.h"
-#include "server/node/admin/admin_json.h"
 #include "server/node/admin/admin_snapshots.h"
+#include "server/node/admin/admin_view.h"
 #include "server/node/control/startup/missing_disk_check.h"
+#include "server/node/health/serving_check.h"
 
 namespace decree::node {
 namespace {
@@ -122,7 +123,13 @@ void PlacementService::PassAdminOn(NodeId from, RpcRequest&& request, RpcReply&&
   if (admin && (admin->method == "PATCH" || admin->method == "PUT")) repeat = Repeat::kBrokenOff;
   if (admin && OnlyReads(admin->method, admin->target)) repeat = Repeat::kBrokenOff;
   if (admin && admin->method == "GET") repeat = Repeat::kUnanswered;  // it takes no time
-  link_.Call(std::move(request), repeat, std::move(reply), unsure);
+  auto explain = [this, reply = std::move(reply)](RpcResponse response) {
+    const auto map = response.code == Errc::kOk ? nullptr : maps_.map();
+    std::string lost = map ? DescribeLostQuorums(*map, peers_) : "";
+    if (!lost.empty()) response.detail = std::move(lost);
+    reply(std::move(response));
+  };
+  link_.Call(std::move(request), repeat, std::move(explain), unsure);
 }
 
 void PlacementService::HandleJoin(NodeId from, RpcRequest&& request, RpcReply&& reply) {

@@ -9,6 +9,7 @@
 #include "server/node/control/placement/placement_link.h"
 #include "server/node/control/startup/duplicate_check.h"
 #include "server/node/control/state/token_keeper.h"
+#include "server/node/health/peer_monitor.h"
 
 namespace decree::node {
 
@@ -16,14 +17,15 @@ class PlacementService {
  public:
   PlacementService(ControlContext& node, const MapCache& maps, PlacementDesk& desk,
                    PlacementLink& link, DuplicateCheck& duplicates, const Identity& identity,
-                   const TokenKeeper& tokens)
+                   const TokenKeeper& tokens, const PeerMonitor& peers)
       : node_(&node),
         maps_(maps),
         desk_(desk),
         link_(link),
         duplicates_(duplicates),
         identity_(identity),
-        tokens_(tokens) {}
+        tokens_(tokens),
+        peers_(peers) {}
 
   void HandleAdmin(NodeId from, RpcRequest&& request, RpcReply&& reply);
   void HandleJoin(NodeId from, RpcRequest&& request, RpcReply&& reply);
@@ -46,6 +48,7 @@ class PlacementService {
   DuplicateCheck& duplicates_;
   const Identity& identity_;
   const TokenKeeper& tokens_;
+  const PeerMonitor& peers_;
 };
 
 }  // namespace decree::node

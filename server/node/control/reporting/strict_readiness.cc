@@ -1,7 +1,6 @@
 #include "server/node/control/reporting/strict_readiness.h"
 
 #include <algorithm>
-#include <boost/json.hpp>
 #include <map>
 #include <memory>
 #include <optional>
@@ -10,6 +9,8 @@
 #include <utility>
 
 #include "kv/base/check.h"
+#include "kv/json/admin_cluster.h"
+#include "rebalance/move/move_members.h"
 
 namespace decree::node {
 namespace {
@@ -32,22 +33,16 @@ std::optional<ClusterDemands> ParseDemands(const RpcResponse& response, NodeId s
                                            ReadinessScope scope) {
   const Result<AdminResponse> admin = DecodeResponse<Method::kAdmin>(response);
   if (response.code != Errc::kOk || !admin || admin->status != 200) return std::nullopt;
-  boost::system::error_code error;
-  const boost::json::value cluster = boost::json::parse(admin->body, error);
-  const auto* replicas = cluster.find_pointer("/replicas", error);
+  const auto cluster = ParseJson<admin::Cluster>(admin->body);
+  if (!cluster) return std::nullopt;
   // A node that has died without replicas must not keep a new one waiting.
-  const auto* nodes =
-      cluster.find_pointer(scope == ReadinessScope::kNewNode ? "/nodes_up" : "/nodes_total", error);
-  if (!replicas || !nodes || !replicas->is_int64() || !nodes->is_int64()) return std::nullopt;
-  const std::int64_t copies = std::min(replicas->get_int64(), nodes->get_int64());
+  const std::size_t nodes =
+      scope == ReadinessScope::kNewNode ? cluster->nodes_up : cluster->nodes_total;
   ClusterDemands demands{
-      static_cast<std::size_t>(std::max<std::int64_t>(1, copies % 2 == 1 ? copies : copies - 1))};
-  const auto* placement = cluster.find_pointer("/placement_replicas", error);
-  const auto* degraded = cluster.find_pointer("/nodes_degraded/" + ToString(self), error);
-  if (placement && placement->is_int64())
-    demands.placement_voters = static_cast<std::size_t>(placement->get_int64());
-  if (degraded && degraded->is_string())
-    demands.unusable_voter = std::string(degraded->get_string());
+      rebalance::VotesOf(std::clamp<std::size_t>(nodes, 1, std::max(1U, cluster->replicas))),
+      cluster->placement_replicas};
+  const auto degraded = cluster->nodes_degraded.find(ToString(self));
+  if (degraded != cluster->nodes_degraded.end()) demands.unusable_voter = degraded->second;
   return demands;
 }
 
