@@ -7,7 +7,7 @@
 #   --archive     the same, and what scripts/package.sh needs
 # These install what `cmake --preset release` needs, and:
 #   --release     nothing else
-#   --quick       the programs that scripts/test.sh runs without options
+#   --quick       the programs that scripts/test.sh runs without options, or with -L ci
 #   --compat      what the releases' Python packages and their tests need
 #   --sanitizers  clang, its sanitizers and its symbolizer
 #   --lint        the linters
@@ -46,14 +46,14 @@ for option in "${options[@]}"; do
     --compat) packages+=("${python_tests[@]}" g++ openssl git) ;;
     --quick | --tests)
       tools[node]=26
-      packages+=(wrk hey zsh iproute2 openssl git nginx etcd-server etcd-client)
+      packages+=(wrk hey zsh iproute2 openssl git nginx etcd-server etcd-client golang-go)
       packages+=(chromium chromium-driver python3-selenium)
       packages+=("${python_tests[@]}")
       ;;
     --sanitizers) packages+=(clang-22 libclang-rt-22-dev llvm-22) ;;
     --lint)
       tools[node]=26
-      packages+=(clang-22 clang-format-22 clang-tidy-22 shellcheck flake8 mypy git)
+      packages+=(clang-22 clang-format-22 clang-tidy-22 shellcheck flake8 mypy git golang-go)
       packages+=("${linked_by_tests[@]}")
       ;;
     --packaging)

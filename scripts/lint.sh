@@ -50,12 +50,30 @@ redocly() {
     npm_tool redocly lint --extends recommended-strict --format stylish "$@"
 }
 
+# gofmt exits with 0 also if it finds a difference.
+go_format() {
+  local differences
+  differences=$(gofmt -d "$@") || return
+  [[ -z $differences ]] || { echo "$differences" && false; }
+}
+
+# go vet checks whole packages, each within its own module.
+go_vet() {
+  local folder status=0
+  while read -r folder; do
+    (cd "$folder" && GOPROXY=off go vet .) || status=1
+  done < <(dirname -- "$@" | sort -u)
+  return $status
+}
+
 lint clang-format '\.(h|c|cc)$' clang-format-22 --dry-run --Werror
 lint shellcheck '\.sh$' shellcheck --external-sources
 lint flake8 '\.py$' flake8 --max-line-length 100
 lint mypy '^(?!tests/).*\.py$' env MYPYPATH=client/python mypy --strict --follow-imports silent \
   --cache-dir "$cache_directory/mypy"
 lint eslint '\.[cm]?js$' npm_tool eslint --config scripts/lint/eslint.config.cjs
+lint gofmt '\.go$' go_format
+lint go-vet '\.go$' go_vet
 lint redocly '^server/openapi\.yaml$' redocly
 lint clang-tidy '\.(h|c|cc)$' clang_tidy
 echo "lint: $passed passed, $failed failed"
