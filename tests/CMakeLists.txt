@@ -2,7 +2,8 @@ find_package(GTest REQUIRED)
 set(testdata DECREE_TESTDATA="${CMAKE_CURRENT_SOURCE_DIR}/testdata")
 # Ninja compiles in this order. formats is one long bundle, which would run alone if it came last.
 foreach(area support formats base api consensus store rebalance node net backup objects client
-        linearizability sim model txn embedding cluster browser python recipes level install fuzz)
+        linearizability sim model txn embedding cluster browser python recipes level languages
+        install fuzz)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${area}/CMakeLists.txt)
     add_subdirectory(${area})
   endif()
