@@ -7,22 +7,18 @@ const costOf = (report, phase) => (report.intervals ? phase.to_calm :
   (report.ratios_to_control ?? report.ratios_to_baseline)[phase.phase]) ?? {};
 const failuresOf = (report) => report.failed ?? sum(report.phases.map((phase) => phase.failed));
 
-function verdict(name, value, about, good) {
-  const state = good === undefined ? undefined : good ? 'good' : 'bad';
-  return make('div', {'data-state': state}, make('dt', {}, name),
-              make('dd', {}, make('b', {}, value), make('small', {}, about)));
-}
-
 function worstCost(report) {
   const closed = report.settings.closed_loop;
   const figure = closed ? 'throughput' : 'p99';
   const ratio = (phase) => costOf(report, phase)[figure];
-  const worst = phasesOf(report).filter((one) => MOVING.includes(one.phase) && ratio(one) >= 0)
-    .sort((a, b) => ratio(a) - ratio(b)).at(closed ? 0 : -1);
+  const moving = phasesOf(report).filter((one) => MOVING.includes(one.phase));
+  const judged = moving.filter((one) => typeof ratio(one) === 'number');
+  const worst = judged.sort((a, b) => ratio(a) - ratio(b)).at(closed ? 0 : -1);
   if (worst === undefined) return 'No phase could be judged';
   const noisy = costOf(report, worst).noise?.[figure] ? ', but too noisy to judge' : '';
+  const skipped = moving.length - judged.length;
   return `${times(ratio(worst))} the usual ${figure} in the worst phase (${nameOf(worst.phase)})`
-    + noisy;
+    + noisy + (skipped ? `; ${plural(skipped, 'phase')} could not be judged` : '');
 }
 
 function gain({before, after, ratio, not_judged: doubt}) {
@@ -48,14 +44,8 @@ function headline(report) {
   return `${cost}; ${failed ? count(failed) : 'no'} request${failed > 1 ? 's' : ''} failed`;
 }
 
-// Reports of releases before 0.5.0 have no `met_text`.
-const outcomeOf = ({met, met_text: text}) => text ?? (met ? 'yes' : 'no');
-
 function verdicts(report) {
   const {history, digests, targets, moved} = report;
-  const [reached, missed] = ['yes', 'no'].map((outcome) =>
-    targets.filter((target) => outcomeOf(target) === outcome).length);
-  const open = targets.length - reached - missed;
   const pause = Math.max(0, ...moved.map((move) => move.switch_pause_ms));
   return make(
     'dl', {class: 'verdicts'},
@@ -66,9 +56,7 @@ function verdicts(report) {
     digests && verdict(
       'Replicas', digests.unequal ? `${digests.unequal} shards differ` : 'all equal',
       `${digests.shards} shards, compared before and after`, digests.unequal === 0),
-    verdict('Targets', `${reached} of ${reached + missed} met`,
-            open ? `${open} more could not be judged` : 'listed below',
-            open && !missed ? undefined : !missed),
+    targetVerdict(targets),
     verdict('Moves and splits', count(moved.filter((move) => move.done).length),
             `a shard paused its writes for at most ${ms(pause)}`));
 }
@@ -102,9 +90,13 @@ function silence(report) {
               (width) => dotRows(rows, width, 'Longest response gap per shard and phase'));
 }
 
+// Reports up to release 0.7.0 also list the disks of removed nodes.
+const disksByPhase = (report) => report.disks.filter(({phase}) => phase !== 'warm_up')
+  .map(({phase, disks}) => ({phase, disks: disks.filter(({state}) => state !== 'removed')}));
+
 // The mean is that of the disks that take part: a drained one does not.
 function diskLoad(report, figure, title, format) {
-  const groups = report.disks.filter(({phase}) => phase !== 'warm_up').map(({phase, disks}) => ({
+  const groups = disksByPhase(report).map(({phase, disks}) => ({
     label: PHASES[phase].replace(/^(a node|shards|nodes) /, '').replace(/^manual /, ''),
     mean: sum(disks.map((disk) => disk[figure])) / disks.filter(({state}) => state === 'up').length,
     bars: disks.map((disk) => ({
@@ -116,18 +108,6 @@ function diskLoad(report, figure, title, format) {
   }));
   return plot(title, 'By node, at the end of each phase; the line is the mean.',
               (width) => barGroups(groups, width, title, format));
-}
-
-function targetTable(targets) {
-  const marks = {yes: ['good', '✓ yes'], no: ['bad', '✗ no']};
-  const row = (one) => {
-    const [state, text = outcomeOf(one)] = marks[outcomeOf(one)] ?? [];
-    return [one.target_text ?? one.target,
-            (one.wanted_text ?? one.wanted).replace('>=', '≥').replace('<=', '≤'),
-            one.reached_text ?? (one.reached === null ? '–' : short(one.reached)),
-            make('span', {'data-state': state}, text)];
-  };
-  return section('Targets', table(['', 'target', 'measured', 'met'], targets.map(row)));
 }
 
 const problemsOf = (report) => [...(report.problems ?? []), ...(report.complaints ?? []),

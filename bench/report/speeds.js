@@ -1,4 +1,4 @@
-// The pages of `decree bench put`, `get` and `ycsb`, and of `decree bench move`.
+// The pages of `decree bench put`, `get`, `ycsb` and `txn`, and of `decree bench move`.
 
 // A bar in a cell, as long as the share; with the span from the least to the most of several runs.
 function bar(value, most, text, least = value, highest = value) {
@@ -31,23 +31,40 @@ const CACHE_FIGURES = {
     `${short(one.hit_percent.median)}%`, times(one.rate_to_uncached?.median)],
 };
 
+const TRANSACTION_FIGURES = {
+  columns: ['rate vs puts', 'p50', 'p99', 'p99.9', 'failed'],
+  cells: (one) => [times(one.rate_to_puts?.median), ...SERVE_FIGURES.cells(one).slice(0, 4)],
+};
+
+function bankVerdict({accounts, total, expected_total: expected}) {
+  const isRight = total === expected;
+  return make('dl', {class: 'verdicts'}, verdict(
+    'Total of all accounts', isRight ? 'verified' : 'wrong',
+    `${count(total)} in ${plural(accounts, 'account')}, expected ${count(expected)}`, isRight));
+}
+
 function servePage(report) {
-  const {results, settings, cluster} = report;
-  const best = results.reduce((a, b) => (b.ops_per_s.median > a.ops_per_s.median ? b : a));
+  const {results, settings, cluster, bank} = report;
+  // The puts of `bench txn` are only its baseline.
+  const best = results.filter(({workload}) => !bank || workload === 'transfer')
+    .reduce((a, b) => (b.ops_per_s.median > a.ops_per_s.median ? b : a));
+  const unit = bank ? 'transactions' : 'operations';
   const most = Math.max(...results.map((one) => one.ops_per_s.most));
   document.title = `Decree: ${report.benchmark}`;
   const throughput = ({median: middle, least, most: highest}) =>
     bar(middle, most, count(middle), least, highest);
-  const {columns, cells} = settings.cache_bytes ? CACHE_FIGURES : SERVE_FIGURES;
+  const {columns, cells} = bank ? TRANSACTION_FIGURES :
+    settings.cache_bytes ? CACHE_FIGURES : SERVE_FIGURES;
   const rows = results.map((one) => [workloadOf(one), throughput(one.ops_per_s), ...cells(one)]);
   return [
-    make('h1', {}, `${count(best.ops_per_s.median)} operations per second: ${workloadOf(best)}`),
+    make('h1', {}, `${count(best.ops_per_s.median)} ${unit} per second: ${workloadOf(best)}`),
     make('p', {class: 'lead'},
          `${plural(cluster.nodes, 'node')} with ${plural(cluster.shards, 'shard')}; values of `
          + `${count(settings.value_bytes)} bytes, ${count(settings.keys)} keys, `
          + `${plural(settings.runs, 'run')} of ${settings.seconds} s each.`
          + (settings.protocol === 'http' ? ' Requests use HTTP.' : '')
          + (settings.runs > 1 ? ' Medians; the thin line shows the range.' : '')),
+    bank && bankVerdict(bank),
     section('Throughput and latency', table(['', 'operations/s', ...columns], rows)),
   ];
 }

@@ -26,7 +26,7 @@ function short(number) {
 const ms = (number) => (number < 1000 ? `${short(number)} ms` : `${short(number / 1000)} s`);
 const roundMs = (number) => (number < 1000 ? `${number} ms` : `${number / 1000} s`);
 const mib = (bytes) => `${short(bytes / 2 ** 20)} MiB`;
-const times = (ratio) => (ratio === undefined ? '–' : `${ratio.toFixed(2)} ×`);
+const times = (ratio) => (typeof ratio === 'number' ? `${ratio.toFixed(2)} ×` : '–');
 const plural = (number, one, many = `${one}s`) => `${count(number)} ${number === 1 ? one : many}`;
 const spaced = (name) => name.replaceAll('_', ' ');
 
@@ -53,9 +53,11 @@ function table(head, rows) {
                    make('tbody', {}, ...rows.map((cells) => line(cells, 'td')))));
 }
 
-// Names and values; what is an object or a list itself is left out.
+// Names and values. Objects are left out, and so is null, which marks what was not measured.
 function facts(title, object) {
-  const plain = Object.entries(object ?? {}).filter(([, value]) => typeof value !== 'object');
+  const isPlain = (value) => typeof value !== 'object';
+  const plain = Object.entries(object ?? {}).filter(([, value]) =>
+    (Array.isArray(value) ? value.length > 0 && value.every(isPlain) : isPlain(value)));
   if (plain.length === 0) return undefined;
   return make('div', {}, make('h3', {}, title), make('dl', {}, ...plain.flatMap(([name, value]) => [
     make('dt', {}, spaced(name)),

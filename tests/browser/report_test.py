@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """The pages that decree bench writes, as a reader sees them: report_test.py --build build."""
+import json
 import os
 import re
 import subprocess
@@ -16,13 +17,23 @@ BRIEF = {
     "ycsb": ["ycsb", "a", "c", "--shards", "4", "--keys", "200", "--seconds", "0.2", "--warm-up",
              "0.1", "--in-flight", "1,16"],
     "move": ["move", "--mib", "1", "--moves", "2"],
+    "txn": ["txn", "--shards", "4", "--keys", "200", "--accounts", "100", "--seconds", "0.2",
+            "--warm-up", "0.1", "--in-flight", "4"],
 }
+# Runs with --node-cpu need cgroups, so these are recorded, rounded to four digits.
+# Each report holds its settings.
+RECORDED = {"node-cpu": "node_cpu.json", "paired-node-cpu": "paired_node_cpu.json"}
 
 
 def bench(cluster, *arguments):
     done = subprocess.run([cluster.program("decree"), "--timeout", "30s", "bench", *arguments],
                           timeout=300, check=False, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
     expect(done.returncode == 0, f"bench {arguments}: {done.stdout!r} {done.stderr!r}")
+
+
+def load(path):
+    with open(path, encoding="utf-8") as file:
+        return json.load(file)
 
 
 def expect_self_contained(path):
@@ -52,6 +63,7 @@ class Reader:
             picture = os.path.join(self.photographs, f"report-{name}-{width}-{scheme}.png")
             self.page.photograph(picture)
         expect(not self.page.complaints, f"{name}: the browser complains: {self.page.complaints}")
+        expect(not re.search(r"undefined|NaN|null|Infinity", self.text()), f"{name}: {self.text()}")
 
     def text(self, selector="main"):
         return self.page.value(f"document.querySelector('{selector}').innerText")
@@ -84,8 +96,58 @@ def check_paired(reader, path):
     expect("95% interval" in reader.text("h1"), reader.text("h1"))
     expect(reader.count("h1 + figure svg") == 1 == reader.count("svg"), "one chart follows")
     expect(reader.count("rect.calm") == reader.count("rect.move") + 1 >= 4, "a bar for each window")
-    text = reader.text()
-    expect("all equal" in text and not re.search("undefined|NaN", text), text)
+    expect("all equal" in reader.text(), reader.text())
+
+
+def check_targets(reader, report):
+    """The count of targets agrees with the table, and both with the JSON."""
+    targets = report["targets"]
+    met = sum(target["met"] is True for target in targets)
+    expect(reader.text().count("✓") == met, f"{met} targets are met: {reader.text()}")
+    if report["benchmark"] == "move":
+        return
+    verdicts = reader.text(".verdicts")
+    expect(f"{met} of {len(targets)} met" in verdicts, verdicts)
+    unjudged = sum(target["met"] is None for target in targets)
+    expect(not unjudged or f"{unjudged} not judged" in verdicts, verdicts)
+
+
+def check_an_older_report(reader, cluster):
+    """Release 0.7.0 set `met` for a target that it had not judged, and listed removed nodes."""
+    report = load(cluster.path("rebalance.json"))
+    report["targets"] = report["targets"][:2]
+    for target, text in zip(report["targets"], ("yes", "too noisy to judge")):
+        target.update(met=True, met_text=text)
+    for phase in report["disks"]:
+        phase["disks"].append({**phase["disks"][0], "node": 77, "state": "removed"})
+    with open(cluster.path("older.json"), "w", encoding="utf-8") as file:
+        json.dump(report, file)
+    bench(cluster, "report", cluster.path("older.json"), "--html", cluster.path("older.html"))
+    reader.open(cluster.path("older.html"), "older")
+    verdict = ".verdicts > :nth-last-child(2)"
+    expect("1 of 2 met" in reader.text(verdict) and not reader.count(f"{verdict}[data-state]"),
+           reader.text(verdict))
+    expect("node 77" not in reader.page.value("document.querySelector('main').textContent"),
+           "a removed node has no bar")
+
+
+def check_transactions(reader, cluster):
+    reader.open(cluster.path("txn.html"), "txn")
+    report = load(cluster.path("txn.json"))
+    rate = int(report["results"][1]["ops_per_s"]["median"] + 0.5)
+    expect(reader.text("h1").startswith(f"{rate:,} transactions per second"), reader.text("h1"))
+    expect(f"verified\n{report['bank']['total']:,} in 100 accounts" in reader.text(), reader.text())
+
+
+def check_cpu_limits(reader, cluster):
+    for name, parts in (("node-cpu", ("the throughput with 5 nodes instead of 4", "CPU limits of")),
+                        ("paired-node-cpu", ("throughput after the join", "control cluster"))):
+        recorded = os.path.join(os.path.dirname(os.path.abspath(__file__)), RECORDED[name])
+        bench(cluster, "report", recorded, "--html", cluster.path(f"{name}.html"))
+        reader.open(cluster.path(f"{name}.html"), name)
+        expect(all(part in reader.text() for part in (*parts, "node cpu")), reader.text())
+        expect(reader.count("path.control") == 1, "a dashed line for the ideal or the control")
+        check_targets(reader, load(recorded))
 
 
 def run(cluster, photographs):
@@ -99,13 +161,19 @@ def run(cluster, photographs):
     with Page(cluster.folder) as page:
         reader = Reader(page, photographs)
         check_rebalance(reader, cluster.path("rebalance.html"))
+        check_targets(reader, load(one))
+        check_an_older_report(reader, cluster)
         check_paired(reader, cluster.path("paired.html"))
+        check_targets(reader, load(paired))
+        check_cpu_limits(reader, cluster)
+        check_transactions(reader, cluster)
         reader.open(cluster.path("two-paired.html"), "two-paired")
         expect("per byte moved" in reader.text() and reader.count(".pair svg") == 2, reader.text())
         reader.open(cluster.path("ycsb.html"), "ycsb")
         expect("YCSB A, 16 in flight" in reader.text(), reader.text())
         reader.open(cluster.path("move.html"), "move")
         expect("cp and sync" in reader.text(), reader.text())
+        check_targets(reader, load(cluster.path("move.json")))
         reader.open(cluster.path("several.html"), "several")
         expect("3 runs" in reader.text("h1") and reader.count("path.main") == 4, reader.text("h1"))
 
