@@ -4,6 +4,7 @@
 import {credentials, refuseToken} from './token.js';
 
 const PATIENCE_MS = 5000;
+const ACTION_TIMEOUT_MS = 20000;
 const known = new Map();  // path -> {tag, body} of its last answer
 
 // The node answered, and it is no.
@@ -42,7 +43,6 @@ export async function read(path) {
 
 export const readOnce = async (path) => (await ask(path)).json();
 export const readText = async (path) => (await ask(path)).text();
-export const readHeaders = async (path) => (await ask(path, {method: 'HEAD'})).headers;
 
 // Calls onEvent(name, data) for each server-sent event, until they end or none comes for a while.
 // Not an EventSource: that one shows no token.
@@ -76,7 +76,12 @@ export async function readEvents(path, signal, onEvent) {
   }
 }
 
-export async function change(method, path, body) {
-  const response = await ask(path, {method, body: body && JSON.stringify(body)});
+export async function change(method, path, body, options) {
+  const response = await ask(path, {method, body: body && JSON.stringify(body), ...options});
   return response.json();
 }
+
+// An operator's action. A cluster that is busy with moves can miss the server's default timeout.
+export const administer = (method, path, body) =>
+  change(method, `${path}?timeout=${ACTION_TIMEOUT_MS}ms`, body,
+         {signal: AbortSignal.timeout(ACTION_TIMEOUT_MS + PATIENCE_MS)});

@@ -22,14 +22,17 @@ const kindOf = ({kind, reason}) =>
 
 const textOf = (decree) => [
   kindOf(decree), decree.shard === null ? '' : shardName(decree.shard),
-  decree.move === null ? '' : `move ${decree.move}`, `node ${decree.proposer}`,
+  decree.move === null ? '' : `move ${decree.move}`,
   reasonOf(decree), displayText(decree, 'outcome')].join(' ').toLowerCase();
 
-// A number asked for is a whole one: "shard 1" is not shard 17.
-function matches(decree, wanted) {
-  const text = textOf(decree);
-  const at = text.indexOf(wanted);
-  return at >= 0 && !(/\d$/.test(wanted) && /^\d/.test(text.slice(at + wanted.length)));
+// A number must match as a whole: "shard 1" is not shard 17. One node proposes nearly every decree,
+// so the proposer counts only for "by node 1".
+export function matches(decree, wanted) {
+  if (wanted === `by node ${decree.proposer}`) return true;
+  const literal = wanted.replace(/[^\w\s]/g, '\\$&');
+  const before = /^\d/.test(wanted) ? '(?<!\\d)' : '';
+  const after = /\d$/.test(wanted) ? '(?!\\d)' : '';
+  return new RegExp(before + literal + after).test(textOf(decree));
 }
 
 // Most decrees lack a shard, a reason or an outcome other than "ok", so these share one column.

@@ -25,8 +25,31 @@ export function say(element, text) {
   if (element.textContent !== text) element.textContent = text;
 }
 
+// A browser drops the focus of an element that goes away, and Tab then starts from the top.
+function passFocusOut(element) {
+  if (!element.contains(document.activeElement)) return;
+  element.parentElement.closest('[tabindex]')?.focus({preventScroll: true});
+}
+
 export function show(element, visible) {
+  if (!visible) passFocusOut(element);
   if (element.hidden === visible) element.hidden = !visible;
+}
+
+// Runs `work` while the button takes no click. Unlike `disabled`, this lets it keep the focus.
+export async function whileBusy(button, work) {
+  const ignore = (event) => {
+    event.preventDefault();
+    event.stopImmediatePropagation();
+  };
+  button.addEventListener('click', ignore, {capture: true});
+  mark(button, 'aria-disabled', true);
+  try {
+    return await work();
+  } finally {
+    button.removeEventListener('click', ignore, {capture: true});
+    mark(button, 'aria-disabled', null);
+  }
 }
 
 const rowsOf = new WeakMap();  // parent -> Map of key -> row
@@ -37,7 +60,12 @@ export function list(parent, items, keyOf, create, update) {
   const keys = items.map(keyOf);
   const rows = new Map();
   items.forEach((item, i) => rows.set(keys[i], former.get(keys[i]) ?? create(item)));
-  for (const [key, row] of former) if (!rows.has(key)) row.element.remove();
+  for (const [key, row] of former) {
+    if (rows.has(key)) continue;
+    passFocusOut(row.element);
+    row.element.remove();
+  }
+  const focused = document.activeElement;
   let place = parent.firstElementChild;
   items.forEach((item, i) => {
     const row = rows.get(keys[i]);
@@ -45,5 +73,7 @@ export function list(parent, items, keyOf, create, update) {
     if (row.element === place) place = place.nextElementSibling;
     else parent.insertBefore(row.element, place);
   });
+  // Moving a row takes its focus away.
+  if (focused !== document.activeElement) focused?.focus({preventScroll: true});
   rowsOf.set(parent, rows);
 }

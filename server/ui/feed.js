@@ -37,7 +37,6 @@ function askForDecrees() {
 const QUESTIONS = {
   cluster: () => read('v1/admin/cluster'),
   nodes: async () => (await read('v1/admin/nodes')).nodes,
-  placement: () => read('v1/admin/placement'),
   moves: async () => (await read('v1/admin/moves?ended=3')).moves,
   shards: readShards,
   decrees: async () => withDecrees((await askForDecrees()).decrees),
@@ -48,7 +47,6 @@ const QUESTIONS = {
 const NEWS = {
   cluster: (cluster) => cluster,
   nodes: ({nodes}) => nodes,
-  placement: (placement) => placement,
   moves: ({moves}) => moves,
   shards: ({shards}) => shards,
   decrees: ({decrees}) => withDecrees(decrees),

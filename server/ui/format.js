@@ -45,7 +45,8 @@ export function moment(milliseconds) {
   return `${then.toLocaleDateString('en-GB', {day: 'numeric', month: 'short', year})} ${time}`;
 }
 
-export const capitalized = (text) => text[0].toUpperCase() + text.slice(1);
+export const capitalized = (text) => text.charAt(0).toUpperCase() + text.slice(1);
+export const sentence = (text) => `${capitalized(text)}.`;
 
 export const plural = (number, one, many = `${one}s`) =>
   `${count(number)} ${number === 1 ? one : many}`;

@@ -1,16 +1,18 @@
 // Shows one key and its value, only ever as the text of form fields. Every change is conditional on
 // the version that is shown.
-import {fromEscaped, fromText, toEscaped, toText} from './bytes.js';
-import {find, mark, say, show} from './dom.js';
+import {fromEscaped, fromText, toEscaped, toText, truncated} from './bytes.js';
+import {find, mark, say, show, whileBusy} from './dom.js';
 import {bytes, moment} from './format.js';
 import {deleteKey, explainKeyError, readKey, writeKey} from './key_store.js';
 import {asked, tell} from './notices.js';
+import {hasRole, learnRole} from './role.js';
 
 const ABSENT = '0';  // the version of a key that does not exist
 const PREVIEW_BYTES = 64 << 10;  // a text field takes many seconds to lay out a megabyte
 const form = find('#editor');
 const fields = form.elements;
 let record = null;  // as from readKey; while one is loading, it has no version
+let unedited = [];  // the entries() that stand for `record`
 let keysChanged = null;
 let keyRead = null;
 
@@ -35,18 +37,24 @@ function showValue(value, preferEscapes) {
 
 const enteredValue = (isEscaped) => (isEscaped ? fromEscaped : fromText)(fields.value.value);
 
-function expiryOf({isExpiryKnown, expiresAt}) {
-  if (!isExpiryKnown) return 'expiry unknown; saving without a time to live removes any';
-  return expiresAt ? `expires ${moment(expiresAt)}` : 'does not expire';
-}
+const entries = () => [fields.key.value, fields.value.value, fields.ttl.value];
+
+// The next showRecord() would lose something that the user has typed.
+export const hasUnsavedEdit = () =>
+  !form.hidden && entries().some((text, i) => text !== unedited[i]);
+
+export const mayDiscardEdit = async () =>
+  !hasUnsavedEdit() || asked(`Discard your changes to the key "${fields.key.value}"?`, 'Discard');
 
 // A preview cannot be saved, because that would truncate the value.
 function showStoredValue(limit) {
   const value = record.value ?? new Uint8Array();
   const isPreview = value.length > limit;
-  showValue(value.subarray(0, limit), false);
+  showValue(truncated(value, limit), false);
+  unedited = [toEscaped(record.key), fields.value.value, ''];
   showProblem(isPreview ? `Showing only the first ${bytes(limit)} of the value.` : '');
-  fields.value.readOnly = fields.escaped.disabled = isPreview;
+  fields.escaped.disabled = isPreview;
+  fields.value.readOnly = isPreview || !record.version || !hasRole('write');
   show(find('#key-expand'), isPreview);
   show(find('#key-save'), Boolean(record.version) && !isPreview);
 }
@@ -56,7 +64,6 @@ function showRecord(shown, facts) {
   const isNew = record.version === ABSENT;
   fields.key.value = toEscaped(record.key);
   fields.key.readOnly = !isNew;
-  fields.value.disabled = !record.version;
   fields.ttl.value = '';
   mark(fields.ttl, 'placeholder', record.expiresAt ? 'unchanged, or "none"' : 'such as 30s or 2h');
   showStoredValue(PREVIEW_BYTES);
@@ -69,13 +76,15 @@ function showRecord(shown, facts) {
 export async function editKey(key) {
   const loading = {key};
   showRecord(loading, 'Loading…');
+  form.focus();
   try {
     const found = await readKey(key);
     if (record !== loading) return;
     if (!found) return showRecord({key, version: ABSENT}, 'This key no longer exists.');
     keyRead(found);
     const size = bytes(found.value.length);
-    showRecord(found, `Version ${found.version} · ${size} · ${expiryOf(found)}`);
+    const expiry = found.expiresAt ? `expires ${moment(found.expiresAt)}` : 'does not expire';
+    showRecord(found, `Version ${found.version} · ${size} · ${expiry}`);
   } catch (error) {
     if (record !== loading) return;
     say(find('#key-facts'), '');
@@ -86,14 +95,15 @@ export async function editKey(key) {
 export function editNewKey(prefix) {
   showRecord({key: new Uint8Array(), version: ABSENT}, 'New key');
   fields.key.value = prefix;
+  unedited = entries();
   fields.key.focus();
 }
 
-// A put replaces the expiry, so keeping it means sending the time that is left.
+// A put without a time to live removes the expiry.
 function enteredTtl() {
   const text = fields.ttl.value.trim();
   if (text) return text === 'none' ? undefined : text;
-  return record.expiresAt ? `${Math.max(1, record.deadline - Date.now())}ms` : undefined;
+  return record.expiresAt ? 'keep' : undefined;
 }
 
 function failureOf(verb, error, version) {
@@ -101,6 +111,7 @@ function failureOf(verb, error, version) {
     return version === ABSENT ? 'Nothing was changed: this key already exists.' :
       'Nothing was changed: the key was modified or deleted after you opened it. Reload it first.';
   }
+  if (!hasRole('write')) return 'Nothing was changed: this token can only read.';
   const isRefused = error instanceof SyntaxError || error.outcome === 'not_applied';
   return isRefused ? `Failed to ${verb} the key: ${explainKeyError(error)}.` :
     `The change may or may not have been applied: ${explainKeyError(error)}. Reload to check.`;
@@ -109,24 +120,26 @@ function failureOf(verb, error, version) {
 // `action` gets the record and returns what to do afterwards, if the record is still shown.
 async function submit(button, verb, action) {
   const current = record;
-  button.disabled = true;
   showProblem('');
-  try {
-    const afterwards = await action(current);
-    tell(`Key ${verb}d.`);
-    if (current.version === ABSENT || verb === 'delete') keysChanged();
-    if (record === current) afterwards();
-  } catch (error) {
-    const text = failureOf(verb, error, current.version);
-    if (record === current) showProblem(text);
-    else tell(text, true);
-  }
-  button.disabled = false;
+  await whileBusy(button, async () => {
+    try {
+      const afterwards = await action(current);
+      tell(`Key ${verb}d.`);
+      if (current.version === ABSENT || verb === 'delete') keysChanged();
+      if (record === current) afterwards();
+    } catch (error) {
+      if (error.status === 403) await learnRole();  // the token's role may have been lowered
+      const text = failureOf(verb, error, current.version);
+      if (record === current) showProblem(text);
+      else tell(text, true);
+    }
+  });
 }
 
 form.addEventListener('submit', (event) => {
   event.preventDefault();
-  if (find('#key-save').hidden) return;  // Enter in a field submits the form all the same
+  // Enter in a field submits the form even without the button.
+  if (find('#key-save').hidden || !hasRole('write')) return;
   submit(find('#key-save'), 'save', async ({version}) => {
     const key = fromEscaped(fields.key.value);
     await writeKey(key, version, enteredValue(fields.escaped.checked), enteredTtl());
@@ -143,12 +156,16 @@ find('#key-delete').addEventListener('click', async () => {
 });
 
 find('#key-expand').addEventListener('click', () => showStoredValue(Infinity));
-find('#key-reload').addEventListener('click', () => editKey(record.key));
+find('#key-reload').addEventListener('click', async () => {
+  if (await mayDiscardEdit()) editKey(record.key);
+});
 
 fields.escaped.addEventListener('change', () => {
   const wanted = fields.escaped.checked;
   try {
+    const isUnedited = fields.value.value === unedited[1];
     showValue(enteredValue(!wanted), wanted);
+    if (isUnedited) unedited[1] = fields.value.value;
     showProblem(fields.escaped.checked === wanted ? '' :
       'This value has bytes that can be shown only as escapes.');
   } catch (error) {

@@ -1,7 +1,7 @@
 // Reads and writes for the key browser. Keys travel in a query or a body: in a path, browsers and
 // proxies rewrite such keys as ".." and "a//b", and the request would reach another key.
-import {change, explain, readHeaders, readOnce} from './api.js';
-import {fieldOf, toBase64, toEscaped, toUrl} from './bytes.js';
+import {change, explain, readOnce} from './api.js';
+import {fieldOf, toBase64, toUrl} from './bytes.js';
 
 // A page may be empty although more follow.
 async function scan(query, cursor) {
@@ -13,7 +13,7 @@ async function scan(query, cursor) {
 }
 
 const recordOf = (item) => ({key: fieldOf(item, 'key'), value: fieldOf(item, 'value'),
-                             version: item.version, scannedExpiry: item.expires_at});
+                             version: item.version, expiresAt: item.expires_at});
 
 // {records, cursor}; the cursor is null after the last page. The server ends a page at 4 MiB.
 export async function listKeys(prefix, cursor, limit) {
@@ -21,28 +21,10 @@ export async function listKeys(prefix, cursor, limit) {
   return {records: page.items.map(recordOf), cursor: page.complete ? null : page.cursor};
 }
 
-// The path route also tells the cluster's time. Its answer counts for the same version and size.
-// `deadline` is on the page's clock, which need not agree with the cluster's.
-async function readExpiry({key, value, version}) {
-  // A proxy would resolve a dot segment, and pass the token to whatever it serves at that path.
-  if (/(^|\/)\.\.?(\/|$)/.test(toEscaped(key))) return {isExpiryKnown: false};
-  const headers = await readHeaders(`v1/kv/${toUrl(key)}`).catch(() => null);
-  const size = Number(headers?.get('Content-Length') ?? value.length);
-  if (headers?.get('ETag')?.replace('W/', '') !== `"${version}"` || size !== value.length) {
-    return {isExpiryKnown: false};
-  }
-  if (!headers.has('Decree-Expires-At')) return {isExpiryKnown: true};
-  const expiresAt = Number(headers.get('Decree-Expires-At'));
-  const left = expiresAt - (Date.parse(headers.get('Date')) || Date.now());
-  return {isExpiryKnown: true, expiresAt, deadline: Date.now() + left};
-}
-
-// {key, value, version, isExpiryKnown, expiresAt, deadline}, or null if the key does not exist.
+// {key, value, version, expiresAt}, or null if the key does not exist.
 export async function readKey(key) {
   const [item] = (await scan(`prefix=${toUrl(key)}&limit=1`, '')).items;
-  if (!item || fieldOf(item, 'key').length !== key.length) return null;
-  const record = recordOf(item);
-  return {...record, ...await readExpiry(record)};
+  return item && fieldOf(item, 'key').length === key.length ? recordOf(item) : null;
 }
 
 const apply = (op, key, fields) =>

@@ -1,8 +1,8 @@
 // The list of the key browser: a prefix search, one page at a time.
-import {fromEscaped, toEscaped} from './bytes.js';
+import {fromEscaped, toEscaped, truncated} from './bytes.js';
 import {find, make, mark, say, show} from './dom.js';
 import {bytes, moment, plural} from './format.js';
-import {editKey, editNewKey, onKeyRead, onKeysChanged} from './key_editor.js';
+import {editKey, editNewKey, mayDiscardEdit, onKeyRead, onKeysChanged} from './key_editor.js';
 import {explainKeyError, listKeys} from './key_store.js';
 
 const PAGE_KEYS = 100;
@@ -10,29 +10,38 @@ const PREVIEW_BYTES = 100;
 const [form, rows, more] = [find('#key-search'), find('#key-list'), find('#keys-more')];
 let search = null;  // {prefix, cursor}
 
-// Ends between two UTF-8 characters, because a part of one would be shown as escapes.
-export function previewOf(value) {
-  if (value.length <= PREVIEW_BYTES) return toEscaped(value);
-  let end = PREVIEW_BYTES;
-  while (end > PREVIEW_BYTES - 3 && (value[end] & 0xc0) === 0x80) --end;
-  return `${toEscaped(value.subarray(0, end))}…`;
-}
+const previewOf = (value) =>
+  toEscaped(truncated(value, PREVIEW_BYTES)) + (value.length > PREVIEW_BYTES ? '…' : '');
 
-function fillRow(row, {value, scannedExpiry}) {
+function fillRow(row, {value, expiresAt}) {
   const [, preview, size, expiry] = row.cells;
   say(preview, previewOf(value));
   say(size, bytes(value.length));
-  say(expiry, scannedExpiry ? moment(scannedExpiry) : '–');
+  say(expiry, expiresAt ? moment(expiresAt) : '–');
+}
+
+// Tab stops at one key only, and the arrow keys lead to the others.
+function makeTabStop(row) {
+  for (const button of rows.querySelectorAll('button')) {
+    button.tabIndex = row.contains(button) ? 0 : -1;
+  }
+}
+
+const focusRow = (row) => row?.querySelector('button').focus();
+
+async function openRow(row, key) {
+  if (!await mayDiscardEdit()) return;
+  for (const other of rows.children) mark(other, 'aria-current', other === row && 'true');
+  makeTabStop(row);
+  editKey(key);
 }
 
 // The button is for the keyboard; its click reaches the row.
 function rowOf(record) {
   const {key} = record;
-  const row = make('tr', {onclick: () => {
-    for (const other of rows.children) mark(other, 'aria-current', other === row && 'true');
-    editKey(key);
-  }}, make('td', {}, make('button', {}, toEscaped(key))), make('td', {class: 'value'}),
-  make('td', {class: 'number'}), make('td', {class: 'number'}));
+  const row = make('tr', {onclick: () => openRow(row, key), onfocusin: () => makeTabStop(row)},
+                   make('td', {}, make('button', {}, toEscaped(key))), make('td', {class: 'value'}),
+                   make('td', {class: 'number'}), make('td', {class: 'number'}));
   fillRow(row, record);
   return row;
 }
@@ -52,7 +61,9 @@ async function loadPage() {
     const {records, cursor} = await listKeys(prefix, current.cursor, PAGE_KEYS);
     if (current !== search) return;
     current.cursor = cursor;
-    rows.append(...records.map(rowOf));
+    const added = records.map(rowOf);
+    rows.append(...added);
+    makeTabStop(added[0] ?? rows.lastElementChild);
     show(find('#key-table'), rows.children.length > 0);
     const found = rows.children.length ? plural(rows.children.length, 'key') : 'No keys found';
     say(find('#keys-status'), cursor === null ? found : `First ${found}`);
@@ -77,7 +88,22 @@ form.addEventListener('submit', (event) => {
   event.preventDefault();
   openKeys();
 });
-more.addEventListener('click', loadPage);
-find('#key-new').addEventListener('click', () => editNewKey(form.elements.prefix.value));
+more.addEventListener('click', async () => {
+  const last = rows.lastElementChild;
+  focusRow(last);  // the button is about to disappear
+  await loadPage();
+  if (last.contains(document.activeElement)) focusRow(last.nextElementSibling);
+});
+rows.addEventListener('keydown', (event) => {
+  const row = event.target.closest('tr');
+  const next = {ArrowUp: row.previousElementSibling, ArrowDown: row.nextElementSibling,
+                Home: rows.firstElementChild, End: rows.lastElementChild}[event.key];
+  if (!next) return;
+  event.preventDefault();
+  focusRow(next);
+});
+find('#key-new').addEventListener('click', async () => {
+  if (await mayDiscardEdit()) editNewKey(form.elements.prefix.value);
+});
 onKeysChanged(openKeys);
 onKeyRead(refreshRow);

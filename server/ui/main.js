@@ -4,6 +4,7 @@ import {follow} from './feed.js';
 import {capitalized, moment} from './format.js';
 import {answers} from './model.js';
 import {showDecrees} from './decrees.js';
+import {hasUnsavedEdit, mayDiscardEdit} from './key_editor.js';
 import {openKeys} from './keys.js';
 import {showMatrix} from './matrix.js';
 import {showMoves} from './moves.js';
@@ -11,16 +12,19 @@ import {sampleNodes} from './node_metrics.js';
 import {addressOf, isDirect, showNodes} from './nodes.js';
 import {showPlan} from './plan.js';
 import {showRebalance} from './rebalance.js';
-import {openSettings} from './settings.js';
+import {learnRole} from './role.js';
+import {hasUnsavedSettings, loadMissingSettings, openSettings} from './settings.js';
 import {showSummary} from './summary.js';
-import {askForToken} from './token.js';
+import {askForToken, isSigningOut, signOut} from './token.js';
 import {recordTraffic, showTraffic} from './traffic.js';
+import {showWarnings} from './warnings.js';
 
 // [view, function, the facts that it needs]; those without a view run whichever is shown.
 const PANELS = [
   [null, sampleNodes, ['nodes']],
   [null, recordTraffic, ['cluster', 'nodes', 'moves']],
-  ['overview', showSummary, ['cluster', 'nodes', 'shards', 'placement']],
+  ['overview', showWarnings, ['cluster']],
+  ['overview', showSummary, []],
   ['overview', showMatrix, ['cluster', 'shards', 'nodes', 'moves']],
   ['overview', showRebalance, ['cluster', 'moves', 'shards']],
   ['overview', showMoves, ['moves', 'shards']],
@@ -28,11 +32,13 @@ const PANELS = [
   ['overview', showTraffic, ['cluster', 'nodes', 'moves']],
   ['plan', showPlan, ['cluster']],
   ['log', showDecrees, ['decrees']],
+  ['settings', loadMissingSettings, []],
 ];
 const ON_OPEN = {keys: openKeys, settings: openSettings};
 
 let view = '';
 let latest = {};
+let wasTroubled = false;
 
 // Whoever loses the node that sent the page can go on at another one.
 function otherNodes(facts) {
@@ -40,12 +46,6 @@ function otherNodes(facts) {
   const links = facts.nodes.filter((node) => answers(node) && node.id !== facts.metrics.node)
     .flatMap((node) => [' ', make('a', {href: addressOf(node)}, `Node ${node.id}`)]);
   return links.length ? [' Other nodes:', ...links] : [];
-}
-
-function unreachableNodes({nodes, unreachable = []}) {
-  const isRemoved = (id) => nodes?.some((node) => node.id === id && node.state === 'removed');
-  const names = unreachable.filter((id) => !isRemoved(id)).map((id) => `node ${id}`);
-  return names.length ? ` Unreachable from here: ${names.join(', ')}.` : '';
 }
 
 function denialOf(trouble) {
@@ -65,24 +65,28 @@ function showTrouble(facts) {
   mark(find('#pulse'), 'data-state', state);
   mark(find('#main'), 'data-state', denial ?? (trouble ? 'old' : null));
   show(find('#limited'), denial === 'limited' && view !== 'keys');
-  const told = `${state} ${trouble?.detail ?? ''}${unreachableNodes(facts)}`;
+  const told = `${state} ${trouble?.detail ?? ''}`;
   if (line.dataset.told === told) return;
   line.dataset.told = told;
   show(line, Boolean(trouble) && !denial);
   if (line.hidden) return line.replaceChildren();
   const what = trouble.lost ? `${capitalized(asked)} is not responding.` :
-    `Cluster status is unavailable: ${trouble.detail}.${unreachableNodes(facts)}`;
+    `Cluster status is unavailable: ${trouble.detail}.`;
   const since = asOf ? ` Showing data from ${moment(asOf)}.` : '';
   line.replaceChildren(`${what}${since} Retrying.`, ...(trouble.lost ? otherNodes(facts) : []));
 }
 
 function showFacts(facts) {
   latest = facts;
+  // An outage may have hidden the role.
+  if (wasTroubled && !facts.trouble) learnRole();
+  wasTroubled = Boolean(facts.trouble);
   showTrouble(facts);
   for (const [owner, showPanel, needs] of PANELS) {
     if ((owner ?? view) === view && needs.every((name) => facts[name])) showPanel(facts);
   }
-  if (facts.cluster) mark(find('#main'), 'aria-busy', null);
+  mark(find('#main'), 'aria-busy', null);
+  mark(find('#overview'), 'data-empty', !facts.cluster && '');
 }
 
 function showView() {
@@ -97,9 +101,17 @@ function showView() {
 }
 
 window.addEventListener('hashchange', showView);
+window.addEventListener('beforeunload', (event) => {
+  if (!isSigningOut() && (hasUnsavedEdit() || hasUnsavedSettings())) event.preventDefault();
+});
+find('#sign-out').addEventListener('click', async () => {
+  if (await mayDiscardEdit()) signOut();
+});
 showView();
+learnRole();
 const again = follow(showFacts);
 askForToken(() => {
+  learnRole();
   again();
   ON_OPEN[view]?.();
 });

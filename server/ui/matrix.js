@@ -18,8 +18,9 @@ let layout = null;
 let drawn = '';         // what the canvas shows: sizes and colours
 let drawnCells = null;
 let band = null;                   // {first, count} of the shards that are enlarged; null: all
-let chosen = {shard: 0, node: 0};  // by the keyboard, in what is shown
+let chosen = {shard: 0, node: 0};  // by the keyboard or a click, in what is shown
 let hovered = null;                // by the pointer
+let isPinned = false;              // the chosen cell has its card, even without keyboard focus
 
 function paint() {
   const width = place.clientWidth;
@@ -53,7 +54,7 @@ function paintLegend(colours) {
 
 // The details of a cell, beside it and within the page.
 function point() {
-  const focused = document.activeElement === place && place.matches(':focus-visible');
+  const focused = document.activeElement === place && (isPinned || place.matches(':focus-visible'));
   const cell = hovered ?? (focused ? chosen : null);
   show(cursor, cell !== null && layout !== null);
   show(card, cell !== null && layout !== null);
@@ -71,7 +72,8 @@ function point() {
 function choose(cell) {
   chosen = cell;
   hovered = null;
-  place.focus({focusVisible: true});
+  isPinned = true;
+  place.focus({preventScroll: true});
   point();
   cursor.scrollIntoView({block: 'nearest', inline: 'nearest'});
   say(find('#matrix-voice'), [title(matrix, cell), ...describe(matrix, cell)].join('. '));
@@ -104,7 +106,7 @@ function turnTo(shown) {
 }
 
 function enlarge(cell) {
-  if (!cell || band || layout.bands === 1) return;
+  if (band || layout.bands === 1) return;
   const first = cell.shard - cell.shard % layout.columns;
   chosen = cell;
   turnTo({first, count: Math.min(layout.columns, facts.shards.length - first)});
@@ -151,9 +153,13 @@ export function showMatrix(newFacts) {
   point();
 }
 
-place.addEventListener('pointermove', (event) => {
+function cellUnder(event) {
   const box = canvas.getBoundingClientRect();
-  hovered = layout && cellAt(layout, event.clientX - box.left, event.clientY - box.top);
+  return layout && cellAt(layout, event.clientX - box.left, event.clientY - box.top);
+}
+
+place.addEventListener('pointermove', (event) => {
+  hovered = cellUnder(event);
   point();
 });
 place.addEventListener('pointerleave', () => {
@@ -161,8 +167,18 @@ place.addEventListener('pointerleave', () => {
   point();
 });
 place.addEventListener('focus', point);
-place.addEventListener('blur', point);
-place.addEventListener('click', () => enlarge(hovered));
+place.addEventListener('blur', () => {
+  isPinned = false;
+  point();
+});
+// A finger does not hover, so a tap has to choose the cell.
+place.addEventListener('click', (event) => {
+  const cell = cellUnder(event);
+  if (!cell) return;
+  chosen = cell;
+  enlarge(cell);
+  choose(chosen);
+});
 place.addEventListener('keydown', (event) => {
   if (!layout || event.ctrlKey || event.metaKey || event.altKey) return;
   if (event.key === 'Escape') return turnTo(null);

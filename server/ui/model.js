@@ -4,55 +4,21 @@ const LAG_SLOTS = 128;  // as much as a move lets its target be behind
 const REPORTS_S = 3;    // reports of two nodes are of different moments
 
 export const isEnded = (move) => move.stage === 'done' || move.stage === 'rolled_back';
-export const isPaused = (move) => !isEnded(move) && move.error === 'paused by an operator';
+// A placement leader of the previous release does not send `paused`.
+export const isPaused = (move) =>
+  !isEnded(move) && (move.paused ?? move.error === 'paused by an operator');
 export const isSplit = (move) => move.kind === 'split';
 // From its switch on a move cannot go back.
 const SWITCHED = ['activate', 'publish', 'clean_up', 'done'];
 export const isSwitched = (move) => SWITCHED.includes(move.stage);
 
-export const answers = (node) => !['suspect', 'dead', 'removed'].includes(node.state);
+// A placement leader of the previous release does not send `alive`.
+export const answers = (node) =>
+  node.state !== 'removed' && (node.alive ?? !['suspect', 'dead'].includes(node.state));
 
-const majority = (voters) => Math.floor(voters.length / 2) + 1;
-
-const liveVoters = (shard, live) =>
-  shard.replicas.filter((replica) =>
-    replica.role === 'voter' && replica.applied !== null && live.has(replica.node));
-
-// How many more nodes the shard can do without, whichever they are; below zero: it stands still.
-export function spareOf(shard, live) {
-  const voters = shard.replicas.filter((replica) => replica.role === 'voter');
-  const votes = new Map();
-  for (const {node} of liveVoters(shard, live)) votes.set(node, (votes.get(node) ?? 0) + 1);
-  let left = [...votes.values()].reduce((sum, own) => sum + own, 0) - majority(voters);
-  if (left < 0) return -1;
-  let spare = 0;
-  for (const own of [...votes.values()].sort((a, b) => b - a)) {
-    left -= own;
-    if (left < 0) break;
-    ++spare;
-  }
-  return spare;
-}
-
-// {spare, stuck: shards without a majority}; the group that places the others counts, too.
-export function endurance({shards, placement, nodes}) {
-  const live = new Set(nodes.filter(answers).map((node) => node.id));
-  const spares = shards.map((shard) => spareOf(shard, live));
-  return {
-    spare: Math.max(0, Math.min(spareOf(placement, live), ...new Set(spares))),
-    stuck: spares.filter((spare) => spare < 0).length,
-  };
-}
-
-// {fewest: live replicas of the worst shard, lacking: shards with fewer than configured}. The
-// server's own counts cap the target at the number of nodes, so they hide a lack of nodes.
-export function replicationOf({shards, nodes, cluster}) {
-  const live = new Set(nodes.filter(answers).map((node) => node.id));
-  const counts = shards.map((shard) =>
-    shard.replicas.filter((replica) => replica.applied !== null && live.has(replica.node)).length);
-  return {fewest: Math.min(cluster.replicas, ...new Set(counts)),
-          lacking: counts.filter((count) => count < cluster.replicas).length};
-}
+// The server calls a node in maintenance "draining" too, although it keeps its replicas.
+export const isLeaving = (node) =>
+  node.state === 'drained' || (node.state === 'draining' && !node.maintained_until);
 
 export const KINDS = ['none', 'leader', 'voter', 'learner', 'incoming', 'outgoing', 'splitting',
                       'lagging', 'silent'];
@@ -77,7 +43,7 @@ function kindOf(shard, replica, move, isLive) {
 }
 
 // A split can end before the nodes' next reports. Until they arrive, its halves seem to have no
-// leader and too few replicas, so the page keeps showing the health from before.
+// leader and too few replicas, so the matrix keeps showing the cells from before.
 export function awaitsSplitReports({cluster, shards, moves, trouble}) {
   const isRecent = (move) => !isEnded(move) || cluster.time - move.finished < REPORTS_S * 1000;
   const halves = moves.filter((move) => isSplit(move) && isRecent(move) &&
@@ -117,8 +83,9 @@ export function troubled({shards, nodes, cluster}) {
   const wanted = Math.min(cluster.replicas, 2 * Math.ceil(cluster.nodes_total / 2) - 1);
   const found = [];
   for (const shard of shards) {
-    const voters = liveVoters(shard, live).length;
-    if (spareOf(shard, live) < 0) {
+    const voters = shard.replicas.filter(({role, applied, node}) =>
+      role === 'voter' && applied !== null && live.has(node)).length;
+    if (shard.available === false) {
       found.push({shard, rank: 0, text: 'no quorum'});
     } else if (shard.leader === null) {
       found.push({shard, rank: 1, text: 'no leader'});
@@ -135,7 +102,7 @@ export function disksOf({shards, nodes}) {
   const disks = nodes.filter((node) => node.state !== 'removed').flatMap((node) =>
     node.disks.filter((disk) => disk.state !== 'removed').map((disk) => ({
       ...disk, node, copies: 0, bytes: 0, key: `${node.id}:${disk.id}`,
-      counted: disk.state === 'ok' && !['dead', 'draining', 'drained'].includes(node.state),
+      counted: disk.state === 'ok' && node.state !== 'dead' && !isLeaving(node),
     })));
   const byKey = new Map(disks.map((disk) => [disk.key, disk]));
   for (const shard of shards) {

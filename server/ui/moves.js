@@ -57,8 +57,9 @@ function figuresOf(move) {
 
 const detailOf = (move) => [
   `Move ${move.id} of ${shardName(move.shard)}`, wayOf(move),
-  !isPaused(move) && stageName(move), figuresOf(move),  // the error says that it is paused
-  displayText(move, 'error'), `reason: ${displayText(move, 'reason')}`,
+  stageName(move), figuresOf(move),
+  !isPaused(move) && displayText(move, 'error'),  // a paused move's error only repeats its stage
+  `reason: ${displayText(move, 'reason')}`,
 ].filter(Boolean).join(' · ');
 
 function select(move) {

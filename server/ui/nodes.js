@@ -1,11 +1,12 @@
-// The table of nodes: disks compared with the mean, load, process figures and the drain button.
-import {find, list, make, mark, say} from './dom.js';
-import {bytes, count, deviation, duration, plural, rate} from './format.js';
-import {answers, disksOf} from './model.js';
+// The table of nodes: disks compared with the mean, load and process figures.
+import {find, list, make, mark, say, show} from './dom.js';
+import {bytes, count, deviation, duration, moment, rate} from './format.js';
+import {answers, disksOf, isLeaving} from './model.js';
+import {showActions} from './node_actions.js';
 import {processOf} from './node_metrics.js';
-import {act, asked} from './notices.js';
 
 const FULL_SCALE = 2;  // a bar that is full has twice the mean
+const JOIN_ADDRESSES = 2;
 
 function createLoad() {
   const row = {fill: make('i'), value: make('span'), off: make('small')};
@@ -36,35 +37,24 @@ function updateUsage({element}, disk) {
   mark(element, 'data-state', isBad ? 'bad' : null);
 }
 
-const isLeaving = (node) => ['draining', 'drained'].includes(node.state);
-
-async function switchDrain(row) {
-  const {id} = row.node;
-  if (isLeaving(row.node)) {
-    return act(row.drain, `Failed to undrain node ${id}`, `Node ${id} is back in service.`, 'POST',
-               `v1/admin/nodes/${id}:undrain`);
-  }
-  const copies = plural(row.node.replicas, 'replica');
-  const agreed = await asked(`Drain node ${id}? Its ${copies} will move to other nodes, which ` +
-                             'will also take over as leaders.', `Drain node ${id}`);
-  if (!agreed) return null;
-  return act(row.drain, `Failed to drain node ${id}`, `Node ${id} is being drained.`, 'POST',
-             `v1/admin/nodes/${id}:drain`);
-}
-
 function create(node) {
   const number = (...children) => make('td', {class: 'number'}, ...children);
-  const row = {node, name: make('b'), state: make('span', {class: 'state'}), link: make('a'),
+  const row = {name: make('b'), state: make('span', {class: 'state'}), link: make('a'),
                copies: make('td', {class: 'replicas'}), bytes: make('td'), usage: number(),
                leads: number(), operations: make('span'), busy: make('small'), cpu: make('span'),
                memory: make('small'), version: make('span'), uptime: make('small')};
-  row.badLinks = make('p', {class: 'bad-links'});
-  row.drain = make('button', {onclick: () => switchDrain(row)});
+  row.maintenance = make('p');
+  row.faults = make('p', {class: 'faults'});
+  row.actions = make('p', {class: 'actions', 'data-needs': 'admin', tabindex: -1});
   row.element = make('tr', {'data-node': node.id},
-    make('th', {class: 'who', scope: 'row'}, row.name, row.state, row.link, row.badLinks),
+    make('th', {class: 'who', scope: 'row'}, row.name, row.state, row.link, row.maintenance,
+         row.faults),
     row.copies, row.bytes,
     row.usage, row.leads, number(row.operations, row.busy), number(row.cpu, row.memory),
-    number(row.version, row.uptime), number(row.drain));
+    number(row.version, row.uptime), number(row.actions));
+  // On a narrow screen, each cell shows its own heading.
+  [...find('#nodes thead tr').cells].forEach((heading, column) =>
+    mark(row.element.cells[column], 'data-heading', heading.textContent));
   return row;
 }
 
@@ -96,18 +86,23 @@ function badLinksOf(id, alarms) {
   }).filter(Boolean);
 }
 
+function stateOf(node) {
+  if (node.state === 'draining' && !isLeaving(node)) return 'maintenance';
+  return node.state === 'up' && node.health !== 'healthy' ? node.health : node.state;
+}
+
 function update(row, {node, disks, isLinked, badLinks}) {
-  row.node = node;
   say(row.name, `Node ${node.id}`);
-  const isUnhealthy = node.state === 'up' && (node.health ?? 'healthy') !== 'healthy';
-  const state = isUnhealthy ? node.health : node.state;
+  const state = stateOf(node);
   say(row.state, state);
   mark(row.state, 'data-state', {up: 'good', dead: 'bad', suspect: 'bad'}[state] ?? 'warn');
-  say(row.badLinks, badLinks.join(', '));
+  const until = node.maintained_until;
+  say(row.maintenance, until ? `maintenance until ${moment(until)}` : '');
+  // The state of a drained node stays the same when it stops.
+  say(row.faults, state === 'drained' && !answers(node) ? 'not responding' : badLinks.join(', '));
   const zone = node.zone && `zone ${node.zone}`;
   const name = node.name === `node-${node.id}` ? '' : node.name;
   say(row.link, [name, zone, hostOf(node)].filter(Boolean).join(', '));
-  mark(row.link, 'title', row.link.textContent);
   mark(row.link, 'href', isLinked && addressOf(node));
   showLoads(row.copies, disks, 'copies', count);
   showLoads(row.bytes, disks, 'bytes', bytes);
@@ -117,8 +112,7 @@ function update(row, {node, disks, isLinked, badLinks}) {
   say(row.operations, answers(node) ? rate(node.ops_per_s) : '–');
   say(row.busy, typeof node.load === 'number' ? `load ${Math.round(100 * node.load)} %` : '');
   updateProcess(row, answers(node) ? processOf(node.id) : null);
-  say(row.drain, isLeaving(node) ? 'Undrain' : 'Drain');
-  mark(row.drain, 'aria-label', `${isLeaving(node) ? 'Undrain' : 'Drain'} node ${node.id}`);
+  showActions(row.actions, node);
 }
 
 export function showNodes(facts) {
@@ -126,9 +120,12 @@ export function showNodes(facts) {
   const direct = isDirect(facts);
   const fellSilent = (node) => answers(node) && facts.unreachable?.includes(node.id);
   const rows = facts.nodes.filter((node) => node.state !== 'removed').map((node) => ({
-    node: fellSilent(node) ? {...node, state: 'suspect'} : node,
+    node: fellSilent(node) ? {...node, state: 'suspect', alive: false} : node,
     disks: disks.filter((disk) => disk.node === node),
     badLinks: badLinksOf(node.id, facts.cluster.alarms),
     isLinked: direct && node.id !== facts.metrics.node && Boolean(hostOf(node))}));
   list(find('#nodes tbody'), rows, ({node}) => node.id, ({node}) => create(node), update);
+  const seeds = facts.nodes.filter((node) => node.state === 'up').slice(0, JOIN_ADDRESSES);
+  say(find('#join code'), `--join ${seeds.map((node) => node.rpc).join(',')}`);
+  show(find('#join'), seeds.length > 0);
 }

@@ -1,6 +1,6 @@
 // What came of what the user asked for, and questions before what is not undone in a moment.
-import {change, explain} from './api.js';
-import {find, make, say} from './dom.js';
+import {administer, explain} from './api.js';
+import {find, make, say, whileBusy} from './dom.js';
 
 const SHOWN_MS = 6000;  // good news; bad news stays until it is dismissed
 
@@ -14,26 +14,31 @@ export function tell(text, isError = false) {
   if (!isError) setTimeout(() => notice.remove(), SHOWN_MS);
 }
 
-// Sends a request and says how it went. The button takes no second click meanwhile.
-export async function act(button, what, done, method, path, body) {
-  button.disabled = true;
+// Returns the result of `work`, or null after reporting its failure.
+export async function attempt(button, failure, work) {
   try {
-    const answer = await change(method, path, body);
-    if (done) tell(done);
-    return answer;
+    return await whileBusy(button, work);
   } catch (error) {
-    tell(`${what}: ${explain(error)}`, true);
+    tell(`${failure}: ${explain(error)}`, true);
     return null;
-  } finally {
-    button.disabled = false;
   }
 }
 
-// Whether the user agrees.
-export function asked(text, yes) {
+// Sends a request and says how it went.
+export async function act(button, failure, done, method, path, body) {
+  const answer = await attempt(button, failure, () => administer(method, path, body));
+  if (answer && done) tell(done);
+  return answer;
+}
+
+// Whether the user agrees. `field` is an element with inputs, which must be valid for a yes.
+export function asked(text, yes, field = '') {
   const dialog = find('#question');
+  // A slow request can ask while another question is open. One answer must not count for both.
+  if (dialog.open) return Promise.resolve(false);
   say(find('#question-text'), text);
   say(find('#question-yes'), yes);
+  find('#question-field').replaceChildren(field);
   dialog.returnValue = '';
   dialog.showModal();
   return new Promise((resolve) => {
@@ -41,5 +46,8 @@ export function asked(text, yes) {
   });
 }
 
-find('#question-yes').addEventListener('click', () => find('#question').close('yes'));
+find('#question form').addEventListener('submit', (event) => {
+  event.preventDefault();
+  find('#question').close('yes');
+});
 find('#question-no').addEventListener('click', () => find('#question').close(''));

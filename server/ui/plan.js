@@ -2,6 +2,7 @@
 import {find, make, say, show} from './dom.js';
 import {bytes, displayText, duration, plural, shardName} from './format.js';
 import {act} from './notices.js';
+import {hasRole} from './role.js';
 
 const MOST_ROWS = 50;
 const [makeButton, runButton, dropButton] = ['make', 'run', 'drop'].map((name) =>
@@ -85,6 +86,6 @@ dropButton.addEventListener('click', () => {
 });
 
 export function showPlan({cluster}) {
-  say(find('#plan-hint'), cluster.rebalance === 'on' ?
-    'automatic rebalancing is on' : 'automatic rebalancing is off');
+  const denial = hasRole('admin') ? '' : '; previewing a plan requires the role admin';
+  say(find('#plan-hint'), `automatic rebalancing is ${cluster.rebalance}${denial}`);
 }

@@ -1,6 +1,6 @@
 // The cluster settings as a form. Only the fields that the user changed are sent.
 import {explain, readOnce} from './api.js';
-import {find, make} from './dom.js';
+import {find, make, say, show} from './dom.js';
 import {act, asked, tell} from './notices.js';
 
 const DESCRIPTIONS = {
@@ -25,7 +25,8 @@ const DESCRIPTIONS = {
 // The values of a checked and of an unchecked box.
 const choicesOf = (name) => name === 'move_verify' ? ['full', 'checksums'] : ['on', 'off'];
 const form = find('#settings');
-let settings = {};
+let settings = null;  // null until they have been read
+let isLoading = false;
 
 function inputOf(name, value) {
   if (Array.isArray(value)) return make('input', {name, type: 'text', value: value.join(',')});
@@ -42,8 +43,11 @@ function fieldOf([name, description]) {
 
 function fill(current) {
   settings = current;
-  const offered = Object.entries(DESCRIPTIONS).filter(([name]) => name in settings);
+  const offered = Object.entries(DESCRIPTIONS).filter(([name]) => settings && name in settings);
+  show(find('#settings-fields'), false);  // passes the focus on, if a field has it
   find('#settings-fields').replaceChildren(...offered.map(fieldOf));
+  show(find('#settings-fields'), true);
+  show(find('#settings-save'), settings !== null);
 }
 
 function valueOf(input) {
@@ -52,12 +56,16 @@ function valueOf(input) {
   return choicesOf(input.name)[input.checked ? 0 : 1];
 }
 
+const editedSettings = () => [...form.querySelectorAll('input')]
+  .map((input) => [input.name, valueOf(input)])
+  .filter(([name, value]) => String(value) !== String(settings[name]));
+
+export const hasUnsavedSettings = () => editedSettings().length > 0;
+
 form.addEventListener('submit', async (event) => {
   event.preventDefault();
-  const changes = Object.fromEntries([...form.querySelectorAll('input')]
-    .map((input) => [input.name, valueOf(input)])
-    .filter(([name, value]) => String(value) !== String(settings[name])));
-  if (Object.keys(changes).length === 0) return tell('No setting was changed.');
+  if (!hasUnsavedSettings()) return tell('No setting was changed.');
+  const changes = Object.fromEntries(editedSettings());
   if (changes.replicas < settings.replicas) {
     const question = `Reduce replicas from ${settings.replicas} to ${changes.replicas}? ` +
       'The surplus replicas will be deleted.';
@@ -68,12 +76,21 @@ form.addEventListener('submit', async (event) => {
   if (saved) fill(saved);
 });
 
-export async function openSettings() {
-  find('#settings-fields').replaceChildren();
+// Runs after each round of the feed, so the form appears as soon as an outage ends.
+export async function loadMissingSettings() {
+  if (settings || isLoading) return;
+  isLoading = true;
   try {
     fill(await readOnce('v1/admin/settings'));
+    say(find('#settings-status'), '');
   } catch (error) {
-    const isDenied = [401, 403].includes(error.status);  // the page already says so
-    if (!isDenied) tell(`Failed to read the settings: ${explain(error)}`, true);
+    say(find('#settings-status'), `Failed to read the settings: ${explain(error)}. Retrying.`);
   }
+  isLoading = false;
+}
+
+export function openSettings() {
+  if (hasUnsavedSettings()) return;
+  fill(null);
+  loadMissingSettings();
 }

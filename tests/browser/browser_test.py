@@ -52,7 +52,8 @@ def check_the_events(dashboard, node):
                    ".includes('threshold_percent')")
     asked = [address for address in dashboard.page.requests
              if "/v1/admin/" in address and not address.endswith(":inspect")]
-    expect(len(asked) == 1 and asked[0].endswith("/v1/admin/events"), f"asked: {asked}")
+    expect(sorted(address.split("/")[-1] for address in asked) == ["events", "tokens"],
+           f"asked for more than the events and its role: {asked}")
     expect("move snapshot" not in dashboard.text("#log ol"), "middle stages are left out")
     dashboard.click("#log-stages")
     for part in ("move snapshot", "replicas match, with digest"):
@@ -159,11 +160,27 @@ def check_a_lost_majority(dashboard, cluster):
     for node in cluster.nodes[1:]:
         node.kill()
     dashboard.wait("it has noticed", f"{strip}.includes('Unknown') && !/all /.test({strip})")
+    dashboard.wait_text("#trouble", "reads and writes have stopped; bring back nodes 2, 3")
     for node in cluster.nodes[1:]:
-        dashboard.wait_text("#trouble", f"node {node.id}")
         dashboard.wait(f"node {node.id} is not shown as up", "document.querySelector("
                        f"'#nodes [data-node=\"{node.id}\"] .state').dataset.state === 'bad'")
     dashboard.photograph("no-majority")
+
+
+def check_a_page_opened_in_an_outage(dashboard, cluster):
+    """It states the outage, and fills itself when the outage ends."""
+    dashboard.page.driver.refresh()
+    dashboard.wait_text("#trouble", "reads and writes have stopped; bring back nodes 2, 3")
+    dashboard.wait_text("#summary", "Unknown")
+    dashboard.view("settings")
+    dashboard.wait_text("#settings-status", "Failed to read the settings")
+    expect(not dashboard.text("#settings-save"), "there is nothing to save")
+    for node in cluster.nodes[1:]:
+        node.spawn()
+    dashboard.wait_text("#settings-fields", "Replicas per shard")
+    expect(dashboard.text("#settings-save") and not dashboard.text("#settings-status"), "a form")
+    for node in cluster.nodes:
+        node.kill()
 
 
 def check_the_rows_of_the_matrix(dashboard):
@@ -194,7 +211,11 @@ def check_the_token(dashboard, cluster):
     token = new_token(cluster, tokens, "me")
     guarded = cluster.new_node("--shards", "256", "--auth-file", tokens).start(PATIENCE_S)
     dashboard.open(guarded.http)
-    dashboard.sign_in("wrong")
+    for malformed in ("пароль", f"“{token}”"):
+        dashboard.sign_in(malformed)
+        dashboard.wait_text("#token", "That is not a token")
+    with dashboard.reloading():
+        dashboard.sign_in("wrong")
     dashboard.wait_text("#token", "The token was not accepted")
     dashboard.sign_in(token)
     dashboard.wait_pulse("live")
@@ -225,6 +246,7 @@ def run(cluster, photographs):
         check_a_plan(dashboard, first)
         check_a_lost_node(dashboard, first)
         check_a_lost_majority(dashboard, cluster)
+        check_a_page_opened_in_an_outage(dashboard, cluster)
         check_the_token(dashboard, cluster)
         check_the_rows_of_the_matrix(dashboard)
 

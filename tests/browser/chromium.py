@@ -83,6 +83,12 @@ class Page:
         actions.pointer_action.move_to_location(x, y).click()
         actions.perform()
 
+    def tap_at(self, x, y):
+        """With a finger, which does not hover first."""
+        for kind, points in (("touchStart", [{"x": x, "y": y}]), ("touchEnd", [])):
+            self.driver.execute_cdp_cmd("Input.dispatchTouchEvent",
+                                        {"type": kind, "touchPoints": points})
+
     def look(self, width, height, scheme="light"):
         """The size of the viewport, and whether the user likes it dark."""
         self.driver.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", {

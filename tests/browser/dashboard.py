@@ -1,17 +1,19 @@
 """What a user does with the dashboard, for the tests of its views."""
+import contextlib
 import json
 import os
 import subprocess
 
 from selenium.common.exceptions import (
     ElementClickInterceptedException, ElementNotInteractableException, NoSuchElementException,
-    StaleElementReferenceException)
+    StaleElementReferenceException, WebDriverException)
 from selenium.webdriver.common.keys import Keys
 
 from harness import expect, wait_until
 
 PATIENCE_S = 60
 SCREEN = (1440, 900)
+PHONE = (390, 844)
 
 
 def new_token(cluster, auth_file, *arguments):
@@ -50,7 +52,7 @@ class Dashboard:
         def clicked():
             try:
                 element = self.page.find(selector)
-                if not element.is_enabled():
+                if not element.is_enabled() or element.get_attribute("aria-disabled"):
                     return False
                 element.click()
                 return True
@@ -58,6 +60,34 @@ class Dashboard:
                     NoSuchElementException, StaleElementReferenceException):
                 return False
         wait_until(f"{selector} can be clicked", clicked, PATIENCE_S, every=0.05)
+
+    def end_stream(self):
+        """Hiding the page ends its event stream, and showing it opens the next."""
+        for hidden in ("true", "false"):
+            self.page.value(f"Object.defineProperty(document, 'hidden', {{value: {hidden},"
+                            " configurable: true}).dispatchEvent(new Event('visibilitychange'))")
+
+    def wait_idle(self, button):
+        """A button takes no clicks while its request runs."""
+        self.wait(f"{button} is done", f"!document.querySelector('{button}').ariaDisabled")
+
+    def answer(self, question, button="#question-yes"):
+        self.wait_text("#question-text", question)
+        self.click(button)
+
+    def expect_focus(self, selector):
+        """On the element or inside it."""
+        self.wait(f"the focus is in {selector}",
+                  f"!!document.activeElement.closest({json.dumps(selector)})")
+
+    @contextlib.contextmanager
+    def reloading(self):
+        """Waits until the page has reloaded itself."""
+        self.page.value("window.isOld = true")
+        yield
+        wait_until("the page has reloaded", lambda: self.page.value(
+            "!window.isOld && document.readyState === 'complete'"), PATIENCE_S,
+            retry_on=(WebDriverException,))
 
     def fill(self, selector, text):
         """Types over what the field holds."""
@@ -70,6 +100,10 @@ class Dashboard:
     def sign_in(self, token):
         self.wait_text("#token", "Token")
         self.fill("#token input", token + Keys.ENTER)
+
+    def sign_out(self):
+        with self.reloading():
+            self.click("#sign-out")
 
     def cell(self, shard, node):
         """What the matrix says of a cell that the keyboard leads to: nodes 1 to 4 are its rows."""
@@ -125,8 +159,7 @@ class Dashboard:
 
     def photograph(self, name):
         """As it looks by day, by night and on a phone, never wider than the screen."""
-        for look in ((*SCREEN, "light"), (*SCREEN, "dark"), (390, 844, "light"),
-                     (390, 844, "dark")):
+        for look in ((*SCREEN, "light"), (*SCREEN, "dark"), (*PHONE, "light"), (*PHONE, "dark")):
             self.page.look(*look)
             self.page.photograph(os.path.join(self.photographs, f"{name}-{look[0]}-{look[2]}.png"))
             width = self.page.value("document.documentElement.scrollWidth")

@@ -60,7 +60,7 @@ class KeyBrowser(Dashboard):
     def submit(self):
         """Saves, and returns the problem that the editor reports, if any."""
         self.click("#key-save")
-        self.wait("the answer", "!document.querySelector('#key-save').disabled")
+        self.wait_idle("#key-save")
         return self.text("#key-problem")
 
     def save(self):
@@ -74,8 +74,7 @@ class KeyBrowser(Dashboard):
 
 
 def check_too_few_replicas(browser):
-    browser.wait_text("#warnings", "Data has fewer replicas than configured: 4 of 4 shards")
-    browser.wait_text("#warnings", "the lowest count is 1. Add 2 nodes")
+    browser.wait_text("#warnings", "Data has fewer replicas than configured: 1 of 3; add 2 nodes")
     expect("Replicas 1 of 3" in " ".join(browser.text("#summary").split()), "in the summary too")
 
 
@@ -89,10 +88,7 @@ def check_the_stream_reconnects(browser, proxy):
         return polls() == before
 
     proxy.begin_outage()
-    # Hiding the page ends its stream, and showing it opens the next.
-    for hidden in ("true", "false"):
-        browser.page.value(f"Object.defineProperty(document, 'hidden', {{value: {hidden},"
-                           " configurable: true}).dispatchEvent(new Event('visibilitychange'))")
+    browser.end_stream()
     browser.wait_text("#trouble", "503")
     proxy.end_outage()
     browser.wait_pulse("live")
@@ -105,8 +101,16 @@ def check_the_search(browser, store):
     expect(store.node.call("POST", "/v1/batch?timeout=9s", batch, store.headers).status == 200,
            "a batch")
     expect(browser.search("{page}") == names[:100], "the first page")
+    browser.page.press(Keys.TAB * 3, Keys.DOWN, Keys.ENTER)
+    browser.shown_value()
+    browser.page.press(Keys.TAB * 2, "typed")
+    browser.tab_to("#key-save")
+    browser.page.press(Keys.ENTER)
+    browser.wait_text("#key-list tr:nth-child(2)", "typed")
+    browser.expect_focus("#editor")
     browser.click("#keys-more")
     expect(browser.listed() == names and not browser.text("#keys-more"), "all pages")
+    browser.expect_focus("#key-list tr:last-child")
     expect(browser.search("absent") == [], "no keys")
     browser.search(r"C:\Users")
     browser.wait_text("#keys-status", r"unknown escape \U")
@@ -125,6 +129,9 @@ def check_the_list_shows_values(browser, store):
     browser.click(f"{last} .value")
     expect(browser.shown_value() == "one\ntwo", "a click anywhere in the row opens the key")
     browser.fill("#editor textarea", "three")
+    for other in ("#key-list tr:first-child .value", "#key-new", "#key-reload"):
+        browser.click(other)
+        browser.answer('Discard your changes to the key "list/b"?', "#question-no")
     browser.save()
     browser.wait_text(f"{last} .value", "three")
     browser.photograph("key-list")
@@ -161,6 +168,7 @@ def check_a_preview_is_not_saved(browser, store):
     browser.click("#key-expand")
     expect(browser.shown_value() == value, "the whole value")
     expect(store.expect("large", value.encode()).etag == version, "nothing was written")
+    browser.fill("#editor [name=ttl]", "")
 
 
 def check_a_conditional_edit(browser, store):
@@ -176,40 +184,92 @@ def check_a_conditional_edit(browser, store):
     browser.wait_text("#key-problem", "Nothing was changed")
     store.expect("a//b", b"theirs")
     browser.click("#key-reload")
-    expect(browser.shown_value() == "theirs", "the current value")
+    browser.answer("Discard your changes")
+    wait_until("the current value", lambda: browser.shown_value() == "theirs", PATIENCE_S)
     browser.delete()
     browser.wait_text("#keys-status", "No keys found")
+    browser.expect_focus("#keys")
     store.expect("a//b", None)
     store.expect("a/b", b"neighbor")
 
 
 def check_an_edit_keeps_the_expiry(browser, store):
-    store.put("lease", "old", "&ttl=10h")
-    before = int(store.expect("lease", b"old").headers["Decree-Expires-At"])
-    browser.edit("lease")
-    browser.fill("#editor textarea", r"new\n")
-    browser.save()
-    after = int(store.expect("lease", rb"new\n").headers.get("Decree-Expires-At", 0))
-    expect(abs(after - before) < 600_000, f"the expiry went from {before} to {after}")
+    """The second key cannot travel in a path."""
+    def scanned(key):
+        answer = store.node.call("GET", f"/v1/kv?timeout=30s&prefix={quote(key, safe='')}", None,
+                                 store.headers, timeout=PATIENCE_S)
+        item = answer.json()["items"][0]
+        return item["value"], item.get("expires_at")
+
+    for key in ("lease", "t/../dots"):
+        batch = json.dumps({"ops": [{"op": "put", "key": key, "value": "old", "ttl": "10h"}]})
+        expect(store.node.call("POST", "/v1/batch?timeout=9s", batch, store.headers).status == 200,
+               "a batch")
+        _, expiry = scanned(key)
+        browser.edit(key)
+        browser.fill("#editor textarea", r"new\n")
+        browser.save()
+        expect(expiry and scanned(key) == (r"new\n", expiry), f"{scanned(key)}, not {expiry}")
 
 
 def create(browser, key):
-    browser.click("#key-new")
     browser.fill("#editor [name=key]", key)
     browser.fill("#editor textarea", "created")
     return browser.submit()
 
 
-def check_tokens(browser, store, tokens):
-    browser.click("#sign-out")
-    browser.sign_in(tokens["reader"])
+def check_a_read_token(browser, token):
+    """It is offered no change in any view."""
+    def offered():
+        return browser.page.value("""[...document.querySelectorAll('main button')]
+            .filter((button) => button.checkVisibility() && !button.closest('#key-list'))
+            .map((button) => button.innerText)""")
+
+    browser.sign_out()
+    browser.sign_in(token)
+    browser.wait_text("#role", "role read")
     browser.wait_text("#key-list", "lease")
     browser.edit("a/b")
-    expect("the role write" in browser.submit(), "a reader cannot write")
-    browser.click("#sign-out")
-    browser.sign_in(tokens["tenant"])
+    expect(offered() == ["Search", "Reload"], f"keys: {offered()}")
+    expect(browser.page.find("#editor textarea").get_property("readOnly"), "the value")
+    for view, part in (("overview", "Node 1"), ("plan", "requires the role admin"),
+                       ("settings", "Replicas per shard")):
+        browser.view(view)
+        browser.wait_text(f"#{view}", part)
+        expect(not offered(), f"{view}: {offered()}")
+    expect(not browser.page.find("#settings input").is_enabled(), "the settings are read-only")
+    browser.view("keys")
+
+
+def check_a_revoked_token(browser, cluster, store, owner):
+    """Nothing that it has read stays in the page."""
+    def decree(*arguments):
+        done = cluster.cli("--token-file", cluster.path("owner"), "--timeout", "30s", "-o", "table",
+                           *arguments)
+        expect(done.returncode == 0, f"{arguments}: {done.stderr!r}")
+        return done.stdout.decode().strip()
+
+    with open(cluster.path("owner"), "w", encoding="utf-8") as file:
+        file.write(owner)
+    store.put("secret/x", "hidden treasure")
+    browser.sign_out()
+    browser.sign_in(decree("token", "add", "brief", "--role", "admin"))
+    browser.wait_text("#key-list", "secret/x")
+    browser.edit("secret/x")
+    browser.fill("#editor [name=ttl]", "1h")  # an unsaved edit must not hold the data back
+    with browser.reloading():
+        decree("token", "remove", "brief")
+    browser.wait_text("#token", "The token was not accepted")
+    left = browser.page.value("document.body.textContent + "
+                              "document.querySelector('textarea').value")
+    expect("treasure" not in left and "secret/" not in left, left)
+
+
+def check_a_token_with_a_prefix(browser, store, token):
+    browser.sign_in(token)
     browser.wait_pulse("limited")
     expect(browser.listed() == ["a/b"], "only the keys of the token's prefix")
+    browser.click("#key-new")
     expect("only keys that begin with 'a/'" in create(browser, "b"), "outside the prefix")
     expect("already exists" in create(browser, "a/b"), "a new key replaces nothing")
     expect(create(browser, "a/c") == "", "inside the prefix")
@@ -230,7 +290,8 @@ def check_the_admin_address(browser, cluster):
 def run(cluster, photographs):
     auth_file = cluster.path("tokens")
     tokens = {name: new_token(cluster, auth_file, name, *flags) for name, *flags in (
-        ["writer", "--role", "write"], ["reader"], ["tenant", "--role", "write", "--prefix", "a/"])}
+        ["writer", "--role", "write"], ["reader"], ["owner", "--role", "admin"],
+        ["tenant", "--role", "write", "--prefix", "a/"])}
     node = cluster.first(4, "--auth-file", auth_file)
     store = Store(node, tokens["writer"])
     with Proxy(cluster, node.http) as proxy, Page(cluster.folder) as page:
@@ -248,7 +309,9 @@ def run(cluster, photographs):
         check_a_preview_is_not_saved(browser, store)
         check_a_conditional_edit(browser, store)
         check_an_edit_keeps_the_expiry(browser, store)
-        check_tokens(browser, store, tokens)
+        check_a_read_token(browser, tokens["reader"])
+        check_a_revoked_token(browser, cluster, store, tokens["owner"])
+        check_a_token_with_a_prefix(browser, store, tokens["tenant"])
         base = f"http://127.0.0.1:{proxy.port}{SUB_PATH}"
         outside = [url for url in page.requests if url.startswith("http") and base not in url]
         expect(not outside, f"requests outside the sub-path: {outside}")

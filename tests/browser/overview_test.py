@@ -38,8 +38,8 @@ def switches(node):
 
 
 def expect_success(dashboard, button):
-    """A button is disabled while its requests run, and the notice of a failure stays."""
-    dashboard.wait(f"{button} is done", f"!document.querySelector('{button}').disabled")
+    """The notice of a failure stays."""
+    dashboard.wait_idle(button)
     failure = dashboard.text("#notices [data-state=bad]")
     expect(not failure, failure)
 
@@ -71,6 +71,8 @@ def check_charts_survive_a_reload(dashboard):
 def check_the_settings(dashboard, node):
     dashboard.view("settings")
     dashboard.click("#settings [name=rebalance]")
+    dashboard.view("log")
+    dashboard.view("settings")  # the unsaved change is still there
     node.set(threshold_percent=4)
     dashboard.click("#settings-save")
     expect_success(dashboard, "#settings-save")
@@ -108,7 +110,7 @@ def check_drain_buttons_fit(dashboard):
         expect(hidden and max(hidden) < 1, f"{hidden} pixels are cut off at a width of {width}")
         scrolls = dashboard.page.value("((box) => box.scrollWidth > box.clientWidth)"
                                        "(document.querySelector('#nodes .scroll'))")
-        expect(not scrolls or width == 390, f"the table of nodes scrolls at a width of {width}")
+        expect(not scrolls, f"the table of nodes scrolls at a width of {width}")
     dashboard.page.look(*SCREEN)
 
 
@@ -124,8 +126,10 @@ def check_the_list_of_moves(dashboard):
     expect(height < SCREEN[1] / 4, f"the moves are {height} pixels tall")
 
 
-def check_the_log(dashboard):
-    """Pause all stops any plan, and no count has a fraction of zero."""
+def check_the_log(dashboard, node):
+    """A stopped plan has a name of its own, and no count has a fraction of zero."""
+    stopped = node.call("DELETE", "/v1/admin/plan?timeout=20s", timeout=PATIENCE_S)
+    expect(stopped.status < 300, f"stopping the plan: {stopped}")
     dashboard.view("log")
     dashboard.fill("#log-filter", "plan")
     dashboard.wait_text("#log ol", "plan stop")
@@ -142,46 +146,52 @@ def check_the_log(dashboard):
     dashboard.view("overview")
 
 
-def check_pause_all(dashboard, node):
-    """No other move starts in place of the paused ones, and only what was on is switched on."""
+def check_pause_all(dashboard, node, other):
+    """The pause changes no setting, and the page of another node can end it."""
     node.set(drain="off")
     dashboard.click("#pause-all")
-    dashboard.click("#question-yes")
+    dashboard.answer("Pause all moves?")
     dashboard.wait_text("#moves-hint", "active · paused")
     expect_success(dashboard, "#pause-all")
-    expect(switches(node) == ["off"] * 3, f"{switches(node)}")
-    check_the_log(dashboard)
-    dashboard.page.driver.refresh()
-    dashboard.wait_text("#warnings", "repair is off")
+    dashboard.expect_focus("#moves")
+    expect(switches(node) == ["on", "on", "off"], f"{switches(node)}")
+    check_the_log(dashboard, node)
+    dashboard.open(other.http)
+    dashboard.wait_text("#warnings", "All moves are paused")
     moves = active_moves(node)
-    expect(moves and all(move["error"] == "paused by an operator" for move in moves),
-           json.dumps(moves))
+    expect(moves and all(move["paused"] for move in moves), json.dumps(moves))
     node.set(move_rate_bytes_per_s=64 << 20)
     dashboard.click("#resume-all")
     expect_success(dashboard, "#resume-all")
+    expect(not node.get_json("/v1/admin/cluster")["moves_paused"], "the pause has ended")
     expect(switches(node) == ["on", "on", "off"], f"{switches(node)}")
     wait_until("the rebalance has ended",
                lambda: "No active moves" in dashboard.text("#moves-hint"), 5 * PATIENCE_S, every=1)
 
 
 def check_bad_links(dashboard):
-    """Adds an alarm to what the page fetches, because cutting a link needs root."""
+    """Adds alarms to what the page fetches, because cutting a link needs root."""
     dashboard.page.driver.execute_script("""
       const original = window.fetch;
       window.fetch = async (...request) => {
+        if (request[0].includes('admin/events')) throw new TypeError('so that the page polls');
         const response = await original(...request);
         if (!response.url.includes('admin/cluster')) return response;
-        const alarm = {kind: 'link_down', node: 2, peer: 3, reason: 'a cut link'};
-        return Response.json({...await response.json(), alarms: [alarm]});
+        const alarms = [{kind: 'link_down', node: 2, peer: 3, reason: 'a cut link'},
+                        {kind: 'backup_stale', node: 1, reason: 'no backups are made'}];
+        return Response.json({...await response.json(), alarms});
       };""")
+    dashboard.end_stream()
     dashboard.wait_text("#nodes [data-node='2']", "no link to node 3")
     dashboard.wait_text("#nodes [data-node='3']", "no link to node 2")
     expect("link to" not in dashboard.text("#nodes [data-node='1']"), "node 1 has all its links")
+    banners = dashboard.cells("#warnings")
+    expect(banners[:2] == ["A cut link.", "No backups are made."], f"every alarm: {banners}")
     dashboard.photograph("bad-links")
 
 
 def check_backups(dashboard, cluster):
-    """On a node of its own, whose location is not mounted at first."""
+    """On a node of its own, whose location does not exist at first."""
     expect(not dashboard.text("#backup"), "a cluster without backups has no such line")
     location = "file://" + cluster.path("mount/backups")
     dashboard.open(cluster.first(1, "--backup-to", location, "--restore-if-new").http)
@@ -189,6 +199,8 @@ def check_backups(dashboard, cluster):
     dashboard.wait_text("#warnings", "serving no data: node 1.")
     dashboard.photograph("backups")
     os.mkdir(cluster.path("mount"))
+    created = cluster.cli("backups", "init", location, node=cluster.nodes[-1])
+    expect(created.returncode == 0, f"backups init: {created.stderr!r}")
     dashboard.wait_text("#backup", f" s ago, in {location}.")
 
 
@@ -211,7 +223,7 @@ def run(cluster, photographs):
         check_one_screen(dashboard)
         check_drain_buttons_fit(dashboard)
         check_the_list_of_moves(dashboard)
-        check_pause_all(dashboard, first)
+        check_pause_all(dashboard, first, cluster.nodes[1])
         check_bad_links(dashboard)
         check_backups(dashboard, cluster)
         dashboard.expect_no_script_errors()

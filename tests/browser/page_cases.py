@@ -10,8 +10,6 @@ def _shard(*replicas, leader="1", ops="0"):
 
 _THREE = _shard((1, "voter", 9), (2, "voter", 9), (3, "voter", 9))
 _ONE_SILENT = _shard((1, "voter", 9), (2, "voter", 9), (3, "voter", "null"))
-_FIVE = _shard(*((node, "voter", 9) for node in range(1, 6)))
-_LEARNERS = _shard((1, "voter", 9), (2, "learner", 9), (3, "learner", 9))
 _BEHIND = _shard((1, "voter", 5000), (2, "voter", 9), (3, "voter", 4990))
 _BUSY = _shard((1, "voter", 5000), (2, "voter", 9), (3, "voter", 4990), ops="2000")
 _HISTOGRAM = "[0,90,100].map((count, i) => ({bound: [1, 2, Infinity][i], count}))"
@@ -47,7 +45,12 @@ def _sum(moves, transfers, size, after):
 
 
 def _repair(reason, seconds):
-    return f"m.repairWarning({{repairs_pending:[{{reason:'{reason}',starts_in_s:{seconds}}}]}})"
+    return f"m.repairText({{reason:'{reason}',starts_in_s:{seconds}}})"
+
+
+def _filter(reason, *filters):
+    return (f"{list(filters)}.map((wanted) => m.matches({{kind:'node_join',shard:null,move:null,"
+            f"proposer:1,reason:'{reason}',outcome:'ok'}}, wanted))")
 
 
 CASES = [
@@ -55,11 +58,16 @@ CASES = [
     ("plan", _sum(2, 1, 5120, 0.01), "The plan has 2 moves and 1 leader transfer. Copying 5.00 KiB"
      " takes about 5 s. Disk imbalance changes from 6 % to 1 %."),
     ("plan", _sum(0, 0, 0, 0.06), "No moves are needed."),
-    ("summary", _repair("disk /a;b of node 2 is missing; repair starts in 9 s", 9),
+    ("warnings", _repair("disk /a;b of node 2 is missing; repair starts in 9 s", 9),
      "Disk /a;b of node 2 is missing. Repair starts in 9 s unless it returns."),
-    ("summary", _repair("node 2 is dead; repair is due, see `decree move list`", 0),
+    ("warnings", _repair("node 2 is dead; repair is due, see `decree move list`", 0),
      "Node 2 is dead. Repair is due; Plan shows the remaining moves."),
-    ("summary", "m.repairWarning({})", ""),  # from an older node
+    ("warnings", "[{kind:'move_stalled',move:5}, {kind:'replicas_differ'}, {kind:'shard_limit'}]"
+     ".map((alarm) => m.alarmText({shard:0,move:null,reason:'why',...alarm}))",
+     ["Shard 0, move 5: why.", "Shard 0: why.", "Why."]),
+    ("decrees", _filter("node 2", "node 1", "by node 1", "node 2"), [False, True, True]),
+    ("decrees", _filter("node 12 (a.b) to node 1", "node 1", "2", "(a.b", "a.."),
+     [True, False, True, False]),
     # A spike does not stretch the axis, unless it is the newest value.
     ("chart", "m.logarithmicTicks([{values: [0.003, null, 8, ...Array(30).fill(0.004)]},"
      " {values: [0.012, 0.015]}])", [0.002, 0.01, 0.02]),
@@ -78,12 +86,11 @@ CASES = [
     ("matrix_words", f"m.describe({{shards:[{{...{_THREE},sweeping:true}}],nodes:[{{id:1}}],"
      "cells:[1],moving:new Map()}, {shard:0,node:0})[1]",
      "Sweeping: still holds and counts keys of the other half"),
-    ("model", f"m.spareOf({_THREE}, new Set([1, 2, 3]))", 1),
-    ("model", f"m.spareOf({_THREE}, new Set([1, 3]))", 0),
-    ("model", f"m.spareOf({_THREE}, new Set([3]))", -1),
-    ("model", f"m.spareOf({_ONE_SILENT}, new Set([1, 2, 3]))", 0),
-    ("model", f"m.spareOf({_FIVE}, new Set([1, 2, 3, 4, 5]))", 2),
-    ("model", f"m.spareOf({_LEARNERS}, new Set([1, 2, 3]))", 0),  # learners have no vote
+    # The server's verdict counts, although all voters seem to be there.
+    ("model", f"m.troubled({{shards:[{{...{_THREE},available:false}}],nodes:{_NODES % 'up'},"
+     "cluster:{replicas:3,nodes_total:3}})[0].text", "no quorum"),
+    ("model", "[{state:'drained',alive:false}, {state:'drained',alive:true}, {state:'up'},"
+     " {state:'removed',alive:true}].map(m.answers)", [False, True, True, False]),
     ("model", _kinds(_THREE), "leader voter voter"),
     ("model", _kinds(_THREE, state="dead"), "leader voter silent"),
     ("model", _kinds(_BEHIND), "leader lagging voter"),
@@ -103,6 +110,12 @@ CASES = [
     ("bytes", r"m.toEscaped(m.fromText('é\\\n\x1b\u202e'))", r"é\\\n\x1b\xe2\x80\xae"),
     ("bytes", r"['a\n\tb', 'a\r\n', '\ufeffa'].map((text) => m.toText(m.fromText(text)))",
      ["a\n\tb", None, None]),
+    # Invisible characters are text only where they shape their neighbors.
+    ("bytes", r"['I ❤\ufe0f you', 'می\u200cخواهم', '👩🏽\u200d💻', '🏳\ufe0f\u200d🌈',"
+     r" '1\ufe0f\u20e3', 'a\u200cb', 'a\ufe0f', '\u200d'].map((text) => [m.toText, m.toEscaped]"
+     ".filter((shown) => shown(m.fromText(text)) === text).length)", [2, 2, 2, 2, 2, 0, 0, 0]),
+    ("bytes", "[1, 2, 3, 4, 5].map((limit) => m.toText(m.truncated(m.fromText('a€'), limit)))",
+     ["a", "a", "a", "a€", "a€"]),
     # Every pair of bytes, alone and as the start of a longer UTF-8 sequence.
     ("bytes", "Array.from({length: 256}, (_, first) => Uint8Array.from(Array.from({length: 256},"
      " (_, second) => [first, second, 0x80, 0x80]).flat())).every((bytes) =>"
