@@ -10,9 +10,10 @@ from scenario import SLOW_ELECTIONS, put
 GROUP = "hurt"
 
 
-def _flip(file):
+def _flip(file, from_end=None):
+    size = file.stat().st_size
     with file.open("r+b") as opened:
-        opened.seek(file.stat().st_size // 3)
+        opened.seek(size - from_end if from_end else size // 3)
         byte = opened.read(1)[0]
         opened.seek(-1, os.SEEK_CUR)
         opened.write(bytes([byte ^ 1]))
@@ -85,7 +86,8 @@ def test_a_compaction_finds_the_damage(cluster):
     _await_repairs(cluster, cluster.nodes[2:], 1)
 
 
-def test_a_table_that_is_cut_while_it_is_open_stops_no_node(cluster):
+def _open_table(cluster):
+    """A single node's table, which its next compaction reads."""
     node = cluster.first(1)
     lines = "".join(f"k{i}\t{random.randbytes(500).hex()}\n" for i in range(3000))
     for _ in range(2):
@@ -93,6 +95,22 @@ def test_a_table_that_is_cut_while_it_is_open_stops_no_node(cluster):
         cluster.cli("compact").check_returncode()
     table = _largest(node, 0, "sst")
     put(node, "k1", b"new")
+    return node, table
+
+
+def test_a_check_fails_after_a_compaction_met_damage_outside_the_rows(cluster):
+    node, table = _open_table(cluster)
+    node.terminate()
+    node.start()
+    cluster.expect_equal_replicas()
+    _flip(table, from_end=72)  # the index of its metadata, which an open table no longer needs
+    expect(cluster.cli("compact").returncode == 1, "the compaction does not notice")
+    checked = cluster.cli("check")
+    expect(checked.returncode == 1 and str(table).encode() in checked.stderr, checked)
+
+
+def test_a_table_that_is_cut_while_it_is_open_stops_no_node(cluster):
+    node, table = _open_table(cluster)
     os.truncate(table, table.stat().st_size * 3 // 4 + 1)
     compacted = cluster.cli("compact")
     expect(compacted.returncode == 1 and node.alive(), compacted)

@@ -1,5 +1,7 @@
 #include "kv/engine/rocksdb/database/lazy_engine.h"
 
+#include <atomic>
+#include <memory>
 #include <optional>
 #include <utility>
 
@@ -147,13 +149,24 @@ class LazyEngine : public Engine {
     OnWritable(database_->LayersToChange(), &Engine::RunCompactionFilter, std::move(done));
   }
   void SetDamageListener(DamageListener listener) override {
-    options().use->SetDamageListener(std::move(listener));
+    options().use->SetDamageListener(
+        [suspect = suspect_, listener = std::move(listener)](const Error& error) {
+          *suspect = true;
+          if (listener) listener(error);
+        });
   }
   void Verify(Done done) override {
     RunInBackground([database = database_, done = std::move(done)] { done(database->Verify()); });
   }
+  // Damage that a reader has met may lie in bytes that only an opening needs, such as the index of
+  // a table's metadata. So after a read error, all files are read until they prove whole.
   void VerifyManifest(const Done& done) override {
-    RunInBackground([database = database_, done] { done(database->VerifyManifest()); });
+    RunInBackground([database = database_, suspect = suspect_, done] {
+      if (!suspect->exchange(false)) return done(database->VerifyManifest());
+      const Status whole = database->Verify();
+      if (!whole) *suspect = true;
+      done(whole);
+    });
   }
   void RunInBackground(std::function<void()> job) override {
     options().pools.paced->Submit(options().use, std::move(job));
@@ -202,6 +215,7 @@ class LazyEngine : public Engine {
 
   const std::shared_ptr<LazyDatabase> database_;
   const std::shared_ptr<LazyDatabases> all_;
+  const std::shared_ptr<std::atomic<bool>> suspect_ = std::make_shared<std::atomic<bool>>(false);
   std::uint64_t expected_bytes_ = 0;
 };
 
