@@ -45,10 +45,10 @@ LostReplicas FindLost(const PlacementState& state, const std::set<ShardId>& unav
 PendingRepair Schedule(PendingRepair repair, const PlacementState& state, const LostReplicas& lost,
                        WallMs due, WallMs now) {
   if (lost.without_quorum > 0) {
-    repair.reason += "; " + std::to_string(lost.without_quorum) + " of its " +
-                     std::to_string(lost.count) +
-                     " replicas cannot be repaired until their shards have a quorum again";
-    if (lost.without_quorum == lost.count) return repair;
+    const bool all = lost.without_quorum == lost.count;
+    repair.reason += all ? "; its replicas" : "; some of its replicas";
+    repair.reason += " cannot be repaired until their shards have a quorum again";
+    if (all) return repair;
   }
   if (!state.settings().repair) {
     repair.reason += "; repair is switched off";

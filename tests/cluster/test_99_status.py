@@ -33,6 +33,20 @@ def test_status_names_the_nodes_that_a_shard_needs(cluster):
         "GET", "/v1/admin/cluster").json().get("detail", "").endswith("nodes 2, 3, 4, 5"), 60)
 
 
+def test_status_warns_of_fewer_replicas_than_configured(cluster):
+    def warnings():
+        return [row[1] for row in _rows(cluster) if row[0] == "WARNING"]
+    cluster.first(4)
+    few = "data has fewer replicas than configured: 1 of 3; add 2 nodes"
+    wait_until("the warning of one node", lambda: warnings() == [few], 30)
+    cluster.join()
+    third = cluster.join()
+    wait_until("no warning", lambda: not warnings(), 60)
+    third.kill()
+    wait_until("the warning of a lost node", lambda: any(
+        text.startswith("4 of 4 shards have fewer live replicas") for text in warnings()), 30)
+
+
 def test_all_moves_are_paused_and_resumed(cluster):
     cluster.first(2)
     run(cluster, "move", "pause", status=2)

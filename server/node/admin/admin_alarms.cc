@@ -38,18 +38,20 @@ void AddAvailabilityAlarm(const AdminView& view, Alarms& alarms) {
   const std::vector<ShardId> shards = UnavailableShards(view);
   if (shards.empty()) return;
   std::map<std::string, std::set<NodeId>> remedies;
-  bool reads_work = true;
+  bool led = true;
   for (const ShardId shard : shards) {
     for (const ReplicaPlace& place : view.state.Shard(shard)->entry.replicas) {
       const rebalance::Usability usability = UsabilityOf(view.cluster(), shard, place);
       if (!place.voter || usability == rebalance::Usability::kUsable) continue;
       remedies[RemedyFor(usability)].insert(place.node);
     }
-    reads_work = reads_work && HealthOf(view, shard).leader;
+    led = led && HealthOf(view, shard).leader;
   }
-  std::string reason = std::string(reads_work ? "writes" : "reads and writes") + " of " +
-                       rebalance::NameGroups(shards) +
-                       " have stopped, because the usable voters are no majority";
+  // With a leader, the voters run. Full or damaged ones still serve some requests.
+  const std::string names = rebalance::NameGroups(shards);
+  std::string reason = led ? "requests to " + names + " can fail"
+                           : "reads and writes of " + names + " have stopped";
+  reason += ", because the usable voters are no majority";
   for (const auto& [remedy, nodes] : remedies) {
     reason.append("; ").append(remedy).append(" ").append(rebalance::NameNodes(nodes));
   }

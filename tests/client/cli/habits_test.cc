@@ -145,14 +145,14 @@ TEST_F(HabitsTest, CommandsOfOtherToolsWorkAndAreStillValidKeys) {
   EXPECT_EQ(Say({"help", "move", "start"}), Say({"move", "start", "--help"}));
 }
 
-TEST_F(HabitsTest, StatusSaysWhenDataHasFewerReplicasThanConfigured) {
-  Answer("cluster", R"({"cluster_id":"c1","nodes_total":1,"replicas":3,"shards":4})");
+TEST_F(HabitsTest, StatusShowsTheWarningsAndAlarmsOfTheServer) {
+  Answer("cluster", R"({"cluster_id":"c1","warnings":["few"],"alarms":[
+      {"kind":"disk_full","node":2,"shard":null,"move":null,"reason":"full"},
+      {"kind":"move_stalled","shard":3,"move":7,"reason":"stalled"}]})");
   const std::string plain = Say({"status"});
   EXPECT_THAT(plain, StartsWith("nodes up\t"));
-  EXPECT_THAT(plain, EndsWith("\ncluster\tc1\nWARNING\tdata has fewer replicas than configured: 1 "
-                              "of 3; add 2 nodes\n"));
-  Answer("cluster", R"({"nodes_total":3,"replicas":3,"shards":4,"shards_missing_copies":2})");
-  EXPECT_THAT(Say({"-o", "table", "status"}), HasSubstr("2 of 4 shards have fewer live replicas"));
+  EXPECT_THAT(plain, EndsWith("\ncluster\tc1\nWARNING\tfew\nALARM\tfull\n"
+                              "ALARM\tshard 3, move 7: stalled\n"));
   Answer("cluster", R"({"nodes_total":3,"replicas":3,"shards":4})");
   EXPECT_THAT(Say({"status"}), Not(HasSubstr("WARNING")));
 }
