@@ -21,7 +21,7 @@ first=1
 control=50
 bugs=()
 
-splits="python3 -B tests/cluster/run.py --build build-bugs --modules 52_splits -k"
+splits="python3 -B tests/cluster/run.py --build build-bugs --modules placement/splits -k"
 scenario="build-bugs/tests/sim/sim_test --gtest_filter=SplitScenarioTest."
 planner="build-bugs/tests/rebalance/rebalance_test --gtest_filter=SplitTest."
 old="python3 -B tests/cluster/run.py --build build-bugs --directory tests/compat -k"
@@ -31,7 +31,7 @@ core="build-bugs/tests/consensus/consensus_test --gtest_filter="
 store="build-bugs/tests/store/store_test --gtest_filter="
 node="build-bugs/tests/node/node_test --gtest_filter="
 location="build-bugs/tests/backup/backup_test --gtest_filter="
-recorded="python3 -B tests/cluster/run.py --build build-bugs -k 94_recordings"
+recorded="python3 -B tests/cluster/run.py --build build-bugs -k nodes/recordings"
 declare -A tests=(
   [CACHE_LEASE_IGNORES_DRIFT]=${scenario/Split/Cache}ASlowClock*
   [ACKNOWLEDGED_BEFORE_DROPPED]=${scenario/Split/Cache}ARevocation*
@@ -100,7 +100,7 @@ declare -A tests=(
   [FULL_LOCATION_NOT_PRUNED]=${location}TimetableTest.BackupsResume*
   [NEW_LEADER_RAISES_BACKUP_ALARM]=${scenario/Split/BackupAlarm}ANewLeader*
   [BACKUP_FLAG_DROPPED]=${scenario/Split/BackupAlarm}ALeaderWithout*
-  [BACKUP_HIDES_DAMAGE]="${splits/52_splits/73_damaged_files} a_backup_warns_of_damage"
+  [BACKUP_HIDES_DAMAGE]="${splits/placement\/splits/storage/damaged_files} a_backup_warns_of_damage"
   [LOCATION_CLOCK_TRUSTED]=${location}LocationRandomTest.*
   [BACKUP_BURIES_OTHER_CLUSTER]=${location}LocationRandomTest.*
   [BACKUP_BUILDS_ON_OLD_INDEX]=${location}LocationRandomTest.*

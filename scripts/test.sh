@@ -76,7 +76,7 @@ install_packages() {
     [[ $status == 0 ]] || break
   done
   [[ $status == 77 && ${CI:-} != true ]] || return $status
-  echo "SKIPPED: the cluster tests 91_minio and 91_garage, which need those servers"
+  echo "SKIPPED: the cluster tests backup/minio and backup/garage, which need those servers"
 }
 
 packages() { step "packages" "2 min the first time" install_packages "$@"; }

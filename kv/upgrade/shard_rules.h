@@ -2,7 +2,7 @@
 // old log and must end with the same rows, so none of these rules may ever change (F4).
 //
 // Every rule is true for what this release writes at its own level.
-// tests/cluster/test_94_recordings.py compares
+// tests/cluster/nodes/test_recordings.py compares
 // the replay of old logs with that of the releases that wrote them.
 #pragma once
 

@@ -29,8 +29,9 @@ if(TARGET decreed AND TARGET decree)
   endif()
   # The modules in which most threads meet: moves, watches, backups, compactions, transactions.
   if(DECREE_SANITIZE STREQUAL "thread")
-    set(modules 1_single 2_grow 3_kill 5_disk 10_moves 12_scan 16_backup 23_watch 26_upkeep
-      36_large_data 37_memory_and_compaction 47_blobs 48_transactions 98_cache)
+    set(modules backup/live_cluster data/cache data/scan data/single_node data/transactions
+      data/watch failures/kill nodes/restarts placement/grow placement/moves
+      resources/memory_and_compaction storage/blobs storage/directories storage/large_data)
     decree_cluster_test(cluster_share_test run.py --group plain -j 2 --modules ${modules})
   endif()
   if(NOT DECREE_SANITIZE)  # a preloaded library and a sanitizer want the same functions

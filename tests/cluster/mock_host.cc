@@ -1,4 +1,4 @@
-// Preloaded by test_41_names.py: a name server that never asks DNS, and a machine with 16 CPUs.
+// Preloaded by test_host_names.py: a name server that never asks DNS, and a machine with 16 CPUs.
 //
 // The file $DECREE_MOCK_NAMES/HOST holds a delay in milliseconds and the addresses of HOST. Without
 // the file or an address, the lookup fails. Each lookup appends its delay to HOST.asked.

@@ -10,6 +10,7 @@ import os
 import sys
 import time
 import traceback
+from pathlib import Path
 
 from harness import Cluster, Failure, Skipped, die_with_parent, expect
 
@@ -17,13 +18,15 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 
 
 def discover(directory):
+    """Gives "subject/module.case" and its function, or "module.case" without subject folders."""
     sys.path.append(directory)
-    for entry in sorted(os.listdir(directory)):
-        if entry.startswith("test_") and entry.endswith(".py"):
-            module = importlib.import_module(entry[:-3])
-            for name, value in vars(module).items():
-                if name.startswith("test_") and callable(value):
-                    yield f"{entry[5:-3]}.{name[5:]}", value
+    root = Path(directory)
+    for path in sorted([*root.glob("test_*.py"), *root.glob("*/test_*.py")]):
+        file = path.relative_to(root).with_suffix("")
+        module = importlib.import_module(".".join(file.parts))
+        for name, value in vars(module).items():
+            if name.startswith("test_") and callable(value):
+                yield f"{file.with_name(file.name[5:])}.{name[5:]}", value
 
 
 def run_one(name, test, build):
@@ -112,7 +115,7 @@ def main():
                         help="only tests of this kind")
     parser.add_argument("--speed", choices=("quick", "slow"),
                         help="only tests outside, or in, slow_cases.txt")
-    parser.add_argument("--modules", nargs="+", help="only these files, such as 10_moves")
+    parser.add_argument("--modules", nargs="+", help="only these files, such as placement/moves")
     parser.add_argument("--directory", default=HERE, help="where the test_*.py files are")
     parser.add_argument("--list", action="store_true")
     options = parser.parse_args()

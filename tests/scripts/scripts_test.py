@@ -112,12 +112,12 @@ class CiTest(InDirectory):
             "") echo '[  FAILED  ] LogTest.Syncs (3 ms)'; echo '[  FAILED  ] LogTest.Syncs'
                 echo '[  FAILED  ] 1 test, listed below:'
                 printf '\\t  4 - store_test (Failed)\\n'; exit 8 ;;
-            --tsan-share) echo '[FAILED] 10_moves.drain (2.0 s): too late'; seq 99; exit 1 ;;
+            --tsan-share) echo '[FAILED] placement/moves.drain (2.0 s): too late'; seq 99; exit 1 ;;
             esac""")
         self.assertEqual(done.returncode, 1)
         self.assertEqual(done.stdout.splitlines()[-5:], [
             "FAILED stage: tests", "  LogTest.Syncs", "  store_test (Failed)",
-            "FAILED stage: tsan", "  10_moves.drain (2.0 s): too late"])
+            "FAILED stage: tsan", "  placement/moves.drain (2.0 s): too late"])
 
     def test_it_waits_for_the_linters(self):
         done = self.run_ci("true", "sleep 0.3; echo 'FAILED: mypy'; exit 1")

@@ -1,5 +1,5 @@
 // Each class of errno at each call that changes a file, through the system's files and a disk.
-// tests/cluster/test_79_failing_calls.py also makes the calls fail that only read.
+// tests/cluster/failures/test_system_calls.py also makes the calls fail that only read.
 #include "kv/fs/error_class.h"
 
 #include <gtest/gtest.h>

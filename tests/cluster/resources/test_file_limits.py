@@ -9,7 +9,7 @@ from backups import relist
 from certificates import Authority
 from harness import Skipped, die_with_parent, expect, wait_until
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[3]
 GIB = 1 << 30
 
 

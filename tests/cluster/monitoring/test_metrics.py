@@ -12,7 +12,7 @@ from credentials import with_tls
 from harness import expect, wait_until
 from load import kv
 
-PACKAGING = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "server",
+PACKAGING = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..", "server",
                          "packaging")
 UNITS = ("_seconds", "_bytes", "_total", "_info")
 

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from harness import Skipped, die_with_parent, expect
 
-PICTURE = Path(__file__).resolve().parents[2] / "bench/picture.py"
+PICTURE = Path(__file__).resolve().parents[3] / "bench/picture.py"
 BRIEF = "bench rebalance --nodes 3 --keys 200 --moves 0 --phase-seconds 1 --no-control --no-drain"
 
 

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from harness import Skipped, die_with_parent, expect
 
-PICTURE = Path(__file__).resolve().parents[2] / "bench/picture.py"
+PICTURE = Path(__file__).resolve().parents[3] / "bench/picture.py"
 BRIEF = "--keys 500 --shards 4 --seconds 2 --warm-up 0 --in-flight 2"
 
 

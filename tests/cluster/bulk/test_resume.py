@@ -33,7 +33,7 @@ OPTIONS = {
         "--format": ["csv"], "--prefix": ["r/"], "--no-snapshot": [], "--resume": None,
         "--drop-ttl": [],
         "--snapshot": None,  # the default
-        "--snapshot-id": None,  # needs an ID: see test_85_bulk_jobs.py
+        "--snapshot-id": None,  # needs an ID: see bulk/test_jobs.py
         "--stale": None},  # excludes --resume
     "backup": {
         "--base": ["base"], "--full": [],
@@ -41,7 +41,7 @@ OPTIONS = {
         "--partial": None},  # each run copies all shards again
     "restore": {
         "--resume": None, "--scratch": None, "--dry-run": None, "--abandon": None,
-        # A restore saves no state. Its hint repeats these: see test_88_locations.py.
+        # A restore saves no state. Its hint repeats these: see backup/test_locations.py.
         "--at": None, "--prefix": None, "--hex": None, "--overwrite": None,
         "--accept-loss": None, "--partial": None},  # a run that needs it is refused without it
 }

@@ -27,7 +27,7 @@ def test_a_shard_may_move_and_a_node_die_meanwhile(cluster):
     filled_cluster(cluster, records)
     cluster.live()[0].set(rebalance="off", repair="off", move_rate_bytes_per_s=MIB // 4)
     cluster.join()
-    time.sleep(1)  # every node asks for the settings twice a second, as in test_10_moves
+    time.sleep(1)  # every node asks for the settings twice a second, as in placement/test_moves
     directory = cluster.path("backups/first")
     with Load(cluster) as load:
         wait_until("some writes", lambda: load.acknowledged > 100, 20)

@@ -9,7 +9,7 @@ from backups import (expect_refused, filled_cluster, records_in, relist, restore
 from harness import Failure, expect, wait_until
 from load import Load
 
-TESTDATA = Path(__file__).resolve().parents[1] / "testdata"
+TESTDATA = Path(__file__).resolve().parents[2] / "testdata"
 _RECORD_HEADER_BYTES = 7  # of RocksDB's log format: checksum, length, type
 _MIN_TABLE_RECORD_BYTES = 64
 

@@ -13,7 +13,7 @@ from harness import die_with_parent, expect, wait_until
 from peer import hash64
 
 HUGE = 1 << 40  # No machine reads this much within a test's timeout.
-FORMATS = Path(__file__).resolve().parents[1] / "testdata/formats"
+FORMATS = Path(__file__).resolve().parents[2] / "testdata/formats"
 
 
 def _resize(path, size):

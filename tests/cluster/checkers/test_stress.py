@@ -172,7 +172,7 @@ def test_a_seed_gives_the_same_steps_in_any_process(_):
     plans = [make_plan(seed) for seed in range(300)]
     for hash_seed in ("1", "2"):
         printed = subprocess.check_output(
-            [sys.executable, "-B", "-c", program], cwd=os.path.dirname(os.path.abspath(__file__)),
+            [sys.executable, "-B", "-c", program], cwd=Path(__file__).parents[1],
             env={**os.environ, "PYTHONHASHSEED": hash_seed}, text=True)
         expect(printed.strip() == str(plans), f"the plans differ with hash seed {hash_seed}")
     unused = STEPS.keys() - {step.name for plan in plans for step in plan.steps}

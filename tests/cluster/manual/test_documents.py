@@ -6,7 +6,7 @@ import re
 from harness import expect
 from manual_shell import Shell, commands_of
 
-ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
+ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")
 
 
 def test_the_demo(cluster):

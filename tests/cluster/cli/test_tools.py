@@ -6,7 +6,7 @@ import subprocess
 from harness import expect, wait_until
 from load import kv
 
-SUMMARY = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "bench/summary.py")
+SUMMARY = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..", "bench/summary.py")
 
 
 def _run(cluster, *arguments, **options):
