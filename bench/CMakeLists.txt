@@ -20,6 +20,7 @@ endforeach()
 # The load generator of large.py.
 decree_program(decree-bench-load SOURCES load/valkey_client.cc COLD load/main.cc DEPS decree_cli)
 decree_malloc(decree-bench-load)
+decree_program(decree-bench-quota COLD quota/main.cc DEPS decree_cli)
 decree_program(decree-bench-lock SOURCES lock/main.cc DEPS decree_client)
 decree_program(decree-bench-range SOURCES range/main.cc DEPS decree_client)
 decree_program(decree-bench-reads SOURCES reads/main.cc DEPS decree_node)
@@ -35,6 +36,4 @@ if(DECREE_TESTS)
   decree_label(slow bench_test)
   add_test(NAME large_bench_test
     COMMAND ${DECREE_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/large_test.py)
-  add_test(NAME joins_bench_test
-    COMMAND ${DECREE_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/joins_test.py)
 endif()

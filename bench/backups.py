@@ -39,7 +39,7 @@ def parse_arguments() -> argparse.Namespace:
         parser.error(f"unknown row '{unknown[0]}'; the rows are {', '.join(ROW_NAMES)}")
     args.build = args.build.resolve()
     args.tools = Tools(args.build / "tests/cluster/libslow_reads.so",
-                       args.build / "decree-bench-load")
+                       args.build / "decree-bench-load", args.build / "decree-bench-quota")
     for path in (*args.tools, args.build / "decreed", args.build / "decree"):
         if not path.exists():
             parser.error(f"{path} is missing; run scripts/test.sh, then `cmake --build build`")

@@ -96,7 +96,7 @@ def parse_arguments() -> argparse.Namespace:
         os.environ["PATH"] = f"{args.valkey.resolve()}{os.pathsep}{os.environ['PATH']}"
     args.build = args.build.resolve()
     args.tools = Tools(args.build / "tests/cluster/libslow_reads.so",
-                       args.build / "decree-bench-load")
+                       args.build / "decree-bench-load", args.build / "decree-bench-quota")
     if problem := missing_program(args):
         parser.error(problem)
     return args

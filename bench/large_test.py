@@ -188,7 +188,7 @@ class CommandTest(unittest.TestCase):
 
         report = Report([RELEASE, CURRENT])
         with mock.patch("subprocess.check_output", return_value=b""):
-            subjects = [Subject(name, Build(Path()), Path(), TINY, Tools(Path(), Path()), None)
+            subjects = [Subject(name, Build(Path()), Path(), TINY, Tools(*[Path()] * 3), None)
                         for name in (RELEASE, CURRENT)]
         with contextlib.redirect_stdout(io.StringIO()):
             Runner(subjects, report, True).run(

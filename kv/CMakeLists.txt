@@ -1,6 +1,6 @@
 file(GLOB base_sources CONFIGURE_DEPENDS base/*.cc text/*.cc)
 decree_library(decree_base SOURCES ${base_sources}
-  DEPS Boost::headers ${DECREE_CLIENT_BOOST} PkgConfig::XXHASH)
+  DEPS Boost::headers ${DECREE_CLIENT_BOOST} PkgConfig::XXHASH OpenSSL::Crypto)
 if(NOT DECREE_CLIENT_BOOST)
   # An object of its own, which the linker skips if the application brings its own Boost.URL.
   set(boost_url ${CMAKE_CURRENT_BINARY_DIR}/boost_url.cc)

@@ -1594,6 +1594,7 @@ components:
               replica_bytes: {type: integer, description: 'Estimated size of its replicas on disk'}
               high: {type: boolean, description: 'It is full or above its high mark'}
         alive: {type: boolean, description: 'It has just reported to the placement leader, whatever its state'}
+        draining: {type: boolean, description: 'It is drained or being drained, also while it is down or in maintenance'}
         health: {type: string, x-extensible-enum: [healthy, slow, unsteady]}
         load: {type: [number, 'null'], description: 'Share of the time in which its workers run or wait for a CPU'}
         speed: {type: number, description: 'Relative to the fastest node. It follows the CPU quota, and is otherwise 1, until the node has been a bottleneck'}

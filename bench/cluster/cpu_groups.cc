@@ -258,6 +258,10 @@ std::vector<std::string> CpuGroups::Launcher(std::size_t node) const {
           groups_.at(node).directory / "cgroup.procs"};
 }
 
+Status CpuGroups::Add(std::size_t node, const std::string& process_id) const {
+  return WriteCgroupFile(groups_.at(node).directory / "cgroup.procs", process_id);
+}
+
 Status CpuGroups::SetLimited(std::size_t node, bool limited) const {
   const auto& [directory, cores] = groups_.at(node);
   const std::string quota = std::to_string(std::lround(cores * kPeriodUs));

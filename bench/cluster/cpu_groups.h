@@ -33,6 +33,7 @@ class CpuGroups {
   // The words before a command that run it in the node's group. A node has to start there, because
   // it chooses its number of threads by the quota.
   std::vector<std::string> Launcher(std::size_t node) const;
+  Status Add(std::size_t node, const std::string& process_id) const;
   Status SetLimited(std::size_t node, bool limited) const;
 
  private:

@@ -57,5 +57,5 @@ def _compare(subject: Subject, limit: Limit, nodes: int, workers: int) -> Iterat
 def measure(subject: Subject) -> Iterator[Figure]:
     for nodes in _CORES:
         for workers in (1, 2):
-            with cpu_limits() as limit:
+            with cpu_limits(subject.tools.quota) as limit:
                 yield from _compare(subject, limit, nodes, workers)

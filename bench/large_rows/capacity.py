@@ -85,7 +85,8 @@ class Join:
                      at_most(0))
 
     def measure(self, subject: Subject) -> Iterator[Figure]:
-        with cpu_limits() as limit, three_nodes(subject, self.shards, limit, _CORES) as cluster:
+        with (cpu_limits(subject.tools.quota) as limit,
+              three_nodes(subject, self.shards, limit, _CORES) as cluster):
             joined = 0.0
 
             def join() -> intervals.Load:
@@ -106,8 +107,9 @@ class Join:
             yield Figure(f"{self.name}: s until the last move", ended_ms / 1000 - joined)
 
     def measure_valkey(self, subject: Subject) -> Iterator[Figure]:
-        with cpu_limits() as limit, subject.scratch() as directory, valkey.cluster(
-                directory, _keys(subject), subject.sizes.value_bytes, spares=3) as servers:
+        with (cpu_limits(subject.tools.quota) as limit, subject.scratch() as directory,
+              valkey.cluster(directory, _keys(subject), subject.sizes.value_bytes,
+                             spares=3) as servers):
             pids = servers.pids()
             primaries, replicas = pids[:6], pids[6:]
             for primary, replica in zip(primaries, (1, 2, 0, 4, 5, 3)):

@@ -34,7 +34,8 @@ def _background_cpu_seconds(cluster: Cluster) -> float:
 def measure(subject: Subject) -> Iterator[Figure]:
     sizes, shares = subject.sizes, []
     keys, period_s = sizes.keys // 10, sizes.capacity_period_s
-    with cpu_limits() as limit, capacity.three_nodes(subject, 32, limit, _CORES) as cluster:
+    with (cpu_limits(subject.tools.quota) as limit,
+          capacity.three_nodes(subject, 32, limit, _CORES) as cluster):
         compacted = cluster.metric(_COMPACTED)
         with subject.start_load(cluster, keys, sizes.value_bytes, 100, in_flight=192,
                                 http=True) as load:

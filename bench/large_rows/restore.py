@@ -68,7 +68,7 @@ def more_nodes(subject: Subject) -> Iterator[Figure]:
             _run(subject, cluster, "import", str(rows))
             _run(subject, cluster, "backup", backup)
         for nodes in (3, 6):
-            with (cpu_limits() as limit,
+            with (cpu_limits(subject.tools.quota) as limit,
                   subject.settled_cluster(shards, nodes, balancer=False) as cluster):
                 for node in cluster.nodes:
                     limit(0.2, [node.pid])

@@ -83,6 +83,7 @@ class Tools(NamedTuple):
     """The same for all builds."""
     slow_reads_library: Path
     load: Path
+    quota: Path
 
 
 class Subject:
@@ -277,7 +278,7 @@ class Subject:
 def standalone(build: str, flags: Sequence[str] = ()) -> Subject:
     """For the commands that run a few rows outside large.py, in the temporary directory."""
     return Subject(CURRENT, Build(Path(build).absolute(), flags=flags), Path(tempfile.gettempdir()),
-                   Sizes(), Tools(Path(), Path()), None)
+                   Sizes(), Tools(Path(), Path(), Path()), None)
 
 
 Step = Callable[[Subject], Iterator[Figure]]

@@ -80,7 +80,7 @@ class _Run:
 
     def __init__(self, subject: Subject, stack: contextlib.ExitStack) -> None:
         self.period_s = subject.sizes.capacity_period_s
-        limit = stack.enter_context(cpu_limits())
+        limit = stack.enter_context(cpu_limits(subject.tools.quota))
         self.cluster = stack.enter_context(three_nodes(subject, _SHARDS, limit, 0.35))
         self._loads = [stack.enter_context(load_nodes(subject, self.cluster.nodes))]
         self.measure(2 * self.period_s)

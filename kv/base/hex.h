@@ -9,27 +9,11 @@
 
 namespace decree {
 
-inline std::string ToHex(std::string_view bytes) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string text;
-  for (const char c : bytes) {
-    text += kDigits[static_cast<unsigned char>(c) >> 4];
-    text += kDigits[static_cast<unsigned char>(c) & 15];
-  }
-  return text;
-}
-
 inline constexpr std::size_t kHex64Digits = 16;
 
-inline void AppendHex64(std::string& text, std::uint64_t number) {
-  for (int shift = 60; shift >= 0; shift -= 4) text += "0123456789abcdef"[(number >> shift) & 15];
-}
-
-inline std::string ToHex64(std::uint64_t number) {
-  std::string text;
-  AppendHex64(text, number);
-  return text;
-}
+std::string ToHex(std::string_view bytes);
+void AppendHex64(std::string& text, std::uint64_t number);
+std::string ToHex64(std::uint64_t number);
 
 // Takes exactly 16 digits, in either case.
 inline std::optional<std::uint64_t> ParseHex64(std::string_view text) {

@@ -5,12 +5,12 @@
 #include <optional>
 
 #include "decree/types.h"
+#include "kv/base/hex.h"
 #include "kv/base/utf8.h"
 
 namespace decree {
 namespace {
 
-constexpr std::string_view kDigits = "0123456789abcdef";
 constexpr std::string_view kWordly =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._";
 constexpr std::string_view kAlsoPlain = "~/:{}";  // in the prefix of a line
@@ -18,8 +18,7 @@ constexpr std::string_view kHashMark = "sha256:";
 constexpr std::string_view kPrefixMark = ",prefix=";
 
 void AppendHex(std::string& out, unsigned char byte) {
-  out.push_back(kDigits[byte >> 4]);
-  out.push_back(kDigits[byte & 15]);
+  out += ToHex(std::string(1, static_cast<char>(byte)));
 }
 
 // Two digits, no more and no less.

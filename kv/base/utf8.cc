@@ -1,5 +1,6 @@
 #include "kv/base/utf8.h"
 
+#include <boost/locale/utf.hpp>
 #include <cstdint>
 #include <cstring>
 #include <utility>
@@ -16,29 +17,13 @@ bool StartsWithAsciiWord(std::string_view bytes) {
   return (word & 0x8080'8080'8080'8080) == 0;
 }
 
-// Length of the sequence that starts with this byte, 0 if none does, and its least code point.
-std::size_t SequenceLength(unsigned char first, std::uint32_t* least) {
-  if (first < 0x80) return *least = 0, 1;
-  if (first >= 0xC2 && first < 0xE0) return *least = 0x80, 2;
-  if (first >= 0xE0 && first < 0xF0) return *least = 0x800, 3;
-  if (first >= 0xF0 && first < 0xF5) return *least = 0x10000, 4;
-  return 0;
-}
-
 // Bytes of the character that `bytes`, not empty, starts with; 0: it starts with none.
 std::size_t CharacterAt(std::string_view bytes) {
-  std::uint32_t least = 0;
-  const auto first = static_cast<unsigned char>(bytes[0]);
-  const std::size_t length = SequenceLength(first, &least);
-  if (length == 0 || length > bytes.size()) return 0;
-  std::uint32_t point = length == 1 ? first : first & (0xFFu >> (length + 1));
-  for (std::size_t i = 1; i < length; ++i) {
-    const auto next = static_cast<unsigned char>(bytes[i]);
-    if ((next & 0xC0) != 0x80) return 0;
-    point = (point << 6) | (next & 0x3Fu);
-  }
-  const bool surrogate = point >= 0xD800 && point <= 0xDFFF;
-  return point < least || point > 0x10FFFF || surrogate ? 0 : length;
+  namespace utf = boost::locale::utf;
+  const char* next = bytes.data();
+  const utf::code_point point = utf::utf_traits<char>::decode(next, bytes.data() + bytes.size());
+  if (point == utf::illegal || point == utf::incomplete) return 0;
+  return static_cast<std::size_t>(next - bytes.data());
 }
 
 }  // namespace

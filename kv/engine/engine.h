@@ -239,7 +239,7 @@ class Engine {
   // Reads all files past the caches and compares their checksums, in the background, as Flush.
   virtual void Verify(Done done) = 0;
   // The part of Verify that reading the rows does not cover: whether the files would open again
-  // with these rows. `done` may run at once.
+  // with these rows. After a read error, it may do all of Verify. `done` may run at once.
   virtual void VerifyManifest(const Done& done) { done({}); }
 
   virtual std::uint64_t ApproximateBytes() const = 0;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "kv/base/codec.h"
+#include "kv/base/hex.h"
 
 namespace decree::store {
 
@@ -51,13 +52,7 @@ Result<bool> RowDigest::More(std::uint64_t bytes) {
 std::string RowDigest::Hex() const {
   XXH128_canonical_t canonical;
   XXH128_canonicalFromHash(&canonical, XXH3_128bits_digest(&state_->hash));
-  static constexpr char kHex[] = "0123456789abcdef";
-  std::string hex;
-  for (const unsigned char byte : canonical.digest) {
-    hex.push_back(kHex[byte >> 4]);
-    hex.push_back(kHex[byte & 15]);
-  }
-  return hex;
+  return ToHex({reinterpret_cast<const char*>(canonical.digest), sizeof canonical.digest});
 }
 
 Result<std::string> DigestRows(const RowView& view, RowDigest::Skip skip) {

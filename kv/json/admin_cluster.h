@@ -138,13 +138,14 @@ struct Node {
   bool ephemeral = false;
   std::string health;
   bool alive = false;
+  bool draining = false;
 
   bool removed() const { return state == "removed"; }
 };
 BOOST_DESCRIBE_STRUCT(Node, (),
                       (id, name, rpc, http, zone, state, maintained_until, disks, replicas, leaders,
                        bytes, ops_per_s, admin_http, load, speed, all_shards, ephemeral, health,
-                       alive))
+                       alive, draining))
 
 struct Nodes {
   std::vector<Node> nodes;

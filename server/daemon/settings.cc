@@ -1,9 +1,11 @@
 #include "server/daemon/settings.h"
 
+#include <toml++/toml.h>
+
 #include <algorithm>
 #include <cctype>
 #include <charconv>
-#include <cstdio>
+#include <sstream>
 #include <utility>
 
 #include "client/backup/objects/location.h"
@@ -14,19 +16,9 @@ namespace {
 
 // A string of TOML.
 std::string Quoted(const std::string& text) {
-  std::string quoted = "\"";
-  char escaped[8];
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (byte < 0x20 || byte == 0x7f) {
-      std::snprintf(escaped, sizeof escaped, "\\u%04x", byte);
-      quoted += escaped;
-    } else {
-      if (c == '"' || c == '\\') quoted += '\\';
-      quoted += c;
-    }
-  }
-  return quoted + '"';
+  std::ostringstream quoted;
+  quoted << toml::toml_formatter(toml::value(text), toml::format_flags::allow_unicode_strings);
+  return quoted.str();
 }
 
 // "a,b" where that comes to the same list again, else an array.

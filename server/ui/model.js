@@ -18,7 +18,8 @@ export const answers = (node) =>
 
 // The server calls a node in maintenance "draining" too, although it keeps its replicas.
 export const isLeaving = (node) =>
-  node.state === 'drained' || (node.state === 'draining' && !node.maintained_until);
+  node.draining ??
+  (node.state === 'drained' || (node.state === 'draining' && !node.maintained_until));
 
 export const KINDS = ['none', 'leader', 'voter', 'learner', 'incoming', 'outgoing', 'splitting',
                       'lagging', 'silent'];

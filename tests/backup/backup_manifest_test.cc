@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "kv/base/frame.h"
+#include "kv/base/hex.h"
 
 namespace decree::backup {
 namespace {
@@ -15,7 +16,7 @@ BackupManifest Example() {
     shard.slot = 12 + i;
     shard.node = 3;
     shard.lasting.Add("key", std::to_string(i));
-    shard.files = {{"CURRENT", 16, ToHex(7)}, {"000012.sst", 4096, ToHex(UINT64_MAX)}};
+    shard.files = {{"CURRENT", 16, ToHex64(7)}, {"000012.sst", 4096, ToHex64(UINT64_MAX)}};
     manifest.shards.push_back(shard);
   }
   manifest.shards[1].expiring.Add("short", "lived");
@@ -24,7 +25,7 @@ BackupManifest Example() {
 
 // With a check that is right, whatever the rest says.
 std::string Checked(const std::string& body) {
-  return body + "check " + ToHex(Hash64(body)) + "\n";
+  return body + "check " + ToHex64(Hash64(body)) + "\n";
 }
 
 std::string Body(const BackupManifest& manifest) {

@@ -21,7 +21,8 @@ TEST(Base64Test, KnowsTheVectorsOfTheRfc) {
     EXPECT_EQ(ToBase64(bytes), text);
     EXPECT_EQ(FromBase64(text), bytes) << text;
   }
-  for (const char* bad : {"Zg", "Zg=", "Z===", "Zm9v!A==", "Zm=v"}) {
+  for (const char* bad : {"Zg", "Zg=", "Z===", "Zm9v!A==", "Zm=v", "====", "    Zm9v",
+                          "Zm9v\n\n\n\n", "Zm9v----", "Zm9\xff"}) {
     EXPECT_EQ(FromBase64(bad), std::nullopt) << bad;
   }
 }

@@ -107,7 +107,7 @@ SYSTEM_INCLUDES = [
     (r"boost/(asio|beast).*",
      {"trust", "dial", "net", "objects", "client", "client_public", "cli", "examples", "tests",
       "bench"}),
-    (r"openssl/.*", {"trust", "tests"}),
+    (r"openssl/.*", {"base", "trust", "tests"}),
     (r"boost/url.*", {"base"}),
     (r"boost/json.*",
      {"json", "node", "net", "client", "bulk", "backup", "backup_directory", "cli", "main",

@@ -11,6 +11,7 @@
 #include "kv/base/bug.h"
 #include "kv/base/codec.h"
 #include "kv/base/file_checksum.h"
+#include "kv/base/hex.h"
 #include "kv/base/interrupt.h"
 #include "kv/base/process_exit.h"
 #include "kv/engine/rocksdb/read/rocks_reader.h"
@@ -34,7 +35,7 @@ void RecordTotals::Add(const RecordTotals& others) {
   low += others.low;
 }
 
-std::string RecordTotals::Digest() const { return backup::ToHex(high) + backup::ToHex(low); }
+std::string RecordTotals::Digest() const { return ToHex64(high) + ToHex64(low); }
 
 namespace backup {
 namespace {
@@ -152,7 +153,7 @@ Status CompareKeyCount(const std::string& shard_directory, const store::MachineF
 std::string ChecksumText(const std::string& checksum) {
   std::uint64_t number = 0;
   for (const char byte : checksum) number = number << 8 | static_cast<unsigned char>(byte);
-  return checksum.empty() ? std::string() : ToHex(number);
+  return checksum.empty() ? std::string() : ToHex64(number);
 }
 
 Status RejectSpecial(const std::string& path) {

@@ -7,6 +7,7 @@
 
 #include "kv/base/base64.h"
 #include "kv/base/frame.h"
+#include "kv/base/hex.h"
 #include "kv/base/unknown_format.h"
 #include "kv/engine/row_cut.h"
 #include "kv/fs/staged_file.h"
@@ -86,7 +87,7 @@ class Words {
     std::uint64_t checksum = 0;
     ok_ = ok_ && Next(&file->name) && store::CheckStagedAppend(file->name, 0, 0);
     Number(&file->bytes).Hex(&checksum);
-    file->checksum = ToHex(checksum);
+    file->checksum = ToHex64(checksum);
     return *this;
   }
 
@@ -132,21 +133,15 @@ std::string ShardDirectory(const std::string& backup, std::uint32_t shard) {
   return backup + "/shard-" + std::to_string(shard);
 }
 
-std::string ToHex(std::uint64_t number) {
-  std::string text(kDigits, '0');
-  for (std::size_t i = kDigits; i-- > 0; number >>= 4) text[i] = "0123456789abcdef"[number & 15];
-  return text;
-}
-
 std::string ToText(const BackupManifest& manifest) {
   std::ostringstream out;
   out.imbue(std::locale::classic());
   const std::uint64_t format = FormatOf(manifest);
-  out << kHead << format << "\ncluster " << ToHex(manifest.cluster) << "\nbegun "
+  out << kHead << format << "\ncluster " << ToHex64(manifest.cluster) << "\nbegun "
       << manifest.begun_ms;
   if (format >= kStoreFormat) {
     const auto& [id, generation, settings] = manifest.store;
-    out << "\nstore " << ToHex(id != 0 ? id : manifest.cluster) << " generation " << generation;
+    out << "\nstore " << ToHex64(id != 0 ? id : manifest.cluster) << " generation " << generation;
     out << "\nsettings " << (settings.empty() ? std::string(kNoBytes) : ToBase64(settings));
   }
   out << "\nshards " << manifest.shards.size() << '\n';
@@ -174,7 +169,7 @@ std::string ToText(const BackupManifest& manifest) {
     }
   }
   const std::string body = out.str();
-  return body + std::string(kCheck) + ToHex(Hash64(body)) + "\n";
+  return body + std::string(kCheck) + ToHex64(Hash64(body)) + "\n";
 }
 
 Result<BackupManifest> FromText(std::string_view text) {

@@ -19,6 +19,5 @@ std::string ToText(const BackupManifest& manifest);
 // kCorruption: not what ToText made. kImpossible: a later format.
 Result<BackupManifest> FromText(std::string_view text);
 
-std::string ToHex(std::uint64_t number);  // 16 digits
 
 }  // namespace decree::backup

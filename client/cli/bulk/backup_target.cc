@@ -9,9 +9,10 @@
 
 #include "client/backup/location/scratch_directory.h"
 #include "client/bulk/cluster_time.h"
-#include "client/cli/input/record_fields.h"
+#include "client/cli/output.h"
 #include "kv/base/duration_text.h"
 #include "kv/base/shell_word.h"
+#include "kv/base/timestamp.h"
 #include "kv/base/url.h"
 
 namespace decree::cli {
@@ -57,7 +58,7 @@ std::optional<std::string> DirectoryOfLocation(const objects::Location& location
 
 // In milliseconds since 1970.
 std::optional<std::int64_t> ParseTimeOrOffset(const std::string& text) {
-  if (!text.starts_with('-')) return input::ParseTimestamp(text);
+  if (!text.starts_with('-')) return ParseTimestamp(text);
   const std::optional<double> ago_ms = ParseMilliseconds(std::string_view(text).substr(1));
   if (!ago_ms) return std::nullopt;
   return static_cast<std::int64_t>(std::max(static_cast<double>(bulk::WallMsNow()) - *ago_ms, 0.0));

@@ -11,6 +11,7 @@
 #include "client/cli/output.h"
 #include "kv/base/check.h"
 #include "kv/base/shell_word.h"
+#include "kv/base/timestamp.h"
 
 namespace decree::cli::input {
 namespace {

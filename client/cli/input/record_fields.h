@@ -30,9 +30,6 @@ struct RecordFields {
 // Also checks the limits on keys and values.
 Result<Record> MakeRecord(RecordFields fields);
 
-// Milliseconds since 1970 of an RFC 3339 time. A space may replace the T, and the seconds and the
-// colon in the offset may be left out.
-std::optional<std::int64_t> ParseTimestamp(std::string_view time);
 
 // A finite decimal number that fills the field.
 std::optional<double> ParseNumber(std::string_view field);

@@ -40,8 +40,8 @@ Link::Link(IoLoop& loop, std::shared_ptr<LinkShared> shared, std::string address
       address_(std::move(address)),
       target_(url::ParseAddress(address_).value_or(url::Address{address_, 0})),
       options_(options),
-      dialer_(loop, loop.io(), shared_->resolver, options.connect_timeout),
-      backoff_(options.backoff_first) {}
+      connection_(loop, loop.io(), shared_->resolver,
+                  {options.connect_timeout, options.backoff_first, options.backoff_max}, outbox_) {}
 
 std::uint64_t Link::Call(RpcRequest request, RpcReply reply, NodeId relay_to) {
   if (request.body.size() > kMaxFramePayload - kRequestOverhead) {
@@ -52,11 +52,11 @@ std::uint64_t Link::Call(RpcRequest request, RpcReply reply, NodeId relay_to) {
     return Refuse(std::move(reply), Errc::kUnavailable,
                   "the send queue to " + address_ + " is full");
   }
-  if (state_ == State::kClosed)
+  if (connection_.state() == State::kShut)
     return Refuse(std::move(reply), Errc::kUnavailable, "the client is closing");
   if (resting()) return Refuse(std::move(reply), Errc::kUnavailable, failure_);
-  if (failed_ && state_ != State::kOpen) {
-    if (state_ == State::kIdle) Connect();
+  if (failed_ && !open()) {
+    Dial();
     return Refuse(std::move(reply), Errc::kUnavailable, failure_ + "; reconnecting");
   }
   const std::uint64_t id = next_id_++;
@@ -66,8 +66,7 @@ std::uint64_t Link::Call(RpcRequest request, RpcReply reply, NodeId relay_to) {
   pending.request = std::move(request);
   pending.relay_to = relay_to;
   next_late_ = std::min(next_late_, pending.deadline);
-  if (state_ == State::kOpen) Send(id, pending);
-  if (state_ == State::kIdle) Connect();
+  open() ? Send(id, pending) : Dial();
   Sweep();
   return id;
 }
@@ -103,54 +102,43 @@ std::uint64_t Link::Refuse(RpcReply reply, Errc code, const std::string& why) {
 }
 
 void Link::Close() {
-  if (state_ == State::kClosed) return;
-  if (frames_) frames_->Kick();  // such as the release of a cache's leases
+  if (connection_.state() == State::kShut) return;
+  connection_.Flush();  // such as the release of a cache's leases
   HangUp();
-  state_ = State::kClosed;
+  connection_.Shut();
   AnswerAll(Errc::kUnavailable, "the client is closing");
 }
 
 // ---- connecting ----
 
 void Link::Dial() {
-  if (state_ == State::kIdle && !resting()) Connect();
+  if (connection_.state() != State::kIdle || resting()) return;
+  connection_.Dial(weak_from_this(), target_.host, target_.port);
 }
 
-void Link::Connect() {
-  state_ = State::kConnecting;
-  dialer_.Dial(target_.host, target_.port,
-               [this](Result<Dialer::Socket> socket) { OnDialled(std::move(socket)); });
-}
-
-void Link::OnDialled(Result<Dialer::Socket> socket) {
-  if (!socket) {
-    return Fail(Errc::kUnavailable,
-                "cannot connect to " + address_ + ": " + socket.error().detail());
-  }
+Result<std::shared_ptr<const TlsContext>> Link::PrepareHandshake(Wire::Socket& socket) {
   // The endpoints have passed this check, and can relay the requests for an advertised address.
-  if (const Status safe = shared_->keys.CheckTokenMayGoTo(target_.host); !safe) {
-    return Fail(Errc::kUnavailable, safe.error().detail());
-  }
-  wire_.emplace(std::move(*socket));
-  loop_.RunAt(loop_.Now() + options_.connect_timeout, handshakes_.Guard([this] {
-    if (!open()) Fail(Errc::kUnavailable, "timed out connecting to " + address_);
-  }));
-  shared_->keys.tls ? Secure() : OnConnected();
-}
-
-void Link::Secure() {
-  const auto done = [this](const Wire::ErrorCode& code) {
-    if (!code) return OnConnected();
-    Fail(Errc::kUnavailable, "TLS handshake failed with " + address_ + ": " + wire_->WhyNot(code));
-  };
-  shared_->keys.RefreshTls();
-  wire_->StartTls(shared_->keys.tls->NewDialled(target_.host), false, handshakes_.Guard(done));
-}
-
-void Link::OnConnected() {
-  state_ = State::kGreeting;
+  if (const Status safe = shared_->keys.CheckTokenMayGoTo(target_.host); !safe) return safe.error();
   Wire::ErrorCode ignored;
-  wire_->socket().set_option(boost::asio::ip::tcp::no_delay(true), ignored);
+  socket.set_option(boost::asio::ip::tcp::no_delay(true), ignored);
+  if (shared_->keys.tls) shared_->keys.RefreshTls();
+  return shared_->keys.tls;
+}
+
+void Link::OnDialFailed(RpcConnection::DialFailure failure, const std::string& detail) {
+  switch (failure) {
+    case RpcConnection::DialFailure::kConnect:
+      return Fail(Errc::kUnavailable, "cannot connect to " + address_ + ": " + detail);
+    case RpcConnection::DialFailure::kRefusedByOwner:
+      return Fail(Errc::kUnavailable, detail);
+    case RpcConnection::DialFailure::kTls:
+      return Fail(Errc::kUnavailable, "TLS handshake failed with " + address_ + ": " + detail);
+    case RpcConnection::DialFailure::kTimeout:
+      return Fail(Errc::kUnavailable, "timed out connecting to " + address_);
+  }
+}
+
+std::string Link::Greeting() {
   Hello hello;
   hello.cluster = shared_->cluster;
   std::string greeting = EncodeFrame(FrameType::kHello, hello);
@@ -160,10 +148,7 @@ void Link::OnConnected() {
   if (shared_->restorer) {
     AppendFrame(greeting, static_cast<std::uint16_t>(FrameType::kRestorer), {});
   }
-  frames_ = std::make_shared<FrameLink>(std::move(*wire_), shared_from_this(), outbox_);
-  wire_.reset();
-  frames_->Start(std::move(greeting));
-  frames_->OpenOutbox();
+  return greeting;
 }
 
 // ---- receiving ----
@@ -177,10 +162,10 @@ void Link::OnFrame(const Frame& frame) {
 }
 
 void Link::OnClosed(const std::string& /*reason*/) {
-  if (const Wire::ErrorCode code = frames_->write_error()) {
+  if (const Wire::ErrorCode code = connection_.frames().write_error()) {
     return Fail(Errc::kUnavailable, "cannot write to " + address_ + ": " + code.message());
   }
-  const Wire::ErrorCode code = frames_->read_error();
+  const Wire::ErrorCode code = connection_.frames().read_error();
   if (!code) return OnForeignBytes();
   // A crowded node hangs up on whoever asks nothing. That is no failure: the next call connects.
   if (open() && pending_.empty()) return HangUp();
@@ -192,7 +177,7 @@ void Link::OnClosed(const std::string& /*reason*/) {
 }
 
 void Link::OnForeignBytes() {
-  const bool http = frames_->unparsed().starts_with("HTTP/");
+  const bool http = connection_.frames().unparsed().starts_with("HTTP/");
   Fail(Errc::kUnavailable, address_ + " does not speak Decree's protocol" +
                                (http ? ": it is an HTTP port" : "") +
                                "; use the address of decreed --listen, whose default port is 4740");
@@ -214,7 +199,7 @@ void Link::OnHello(std::string_view payload) {
     return Fail(Errc::kUnavailable, address_ + " has not joined a cluster yet");
   }
   if (hello->cluster) shared_->cluster = hello->cluster;
-  state_ = State::kOpen;
+  connection_.Open();
   protocol_ = *protocol;
   node_ = hello->node;
   std::vector<std::uint64_t> ids;
@@ -236,7 +221,7 @@ void Link::OnResponse(std::string_view payload) {
     if (renewed) response.code = Errc::kUnavailable;
   }
   // Not its Hello: one that is full says Hello too before it hangs up.
-  backoff_ = options_.backoff_first;
+  connection_.ResetBackoff();
   failed_ = false;
   const auto found = pending_.find(id);
   if (found == pending_.end()) return;  // its caller was answered already: too late
@@ -269,9 +254,7 @@ void Link::Send(std::uint64_t id, Pending& pending) {
   });
   DECREE_CHECK(appended.size != 0);  // Call has refused what no frame holds
   if (!appended.wake) return;
-  loop_.Post([self = shared_from_this()] {
-    if (self->frames_) self->frames_->Kick();
-  });
+  loop_.Post([self = shared_from_this()] { self->connection_.Flush(); });
 }
 
 // ---- failing ----
@@ -319,26 +302,18 @@ void Link::EndSilence() {
 }
 
 void Link::HangUp() {
-  state_ = State::kIdle;
-  dialer_.Cancel();
-  handshakes_.Cancel();
-  if (wire_) wire_->Close();
-  wire_.reset();
-  if (frames_) std::exchange(frames_, nullptr)->Close();
+  connection_.Close();
   outbox_.Drop();
   silent_since_ = kNever;
 }
 
 void Link::Fail(Errc code, const std::string& why) {
-  if (state_ == State::kClosed) return;
+  if (connection_.state() == State::kShut) return;
   const auto self = shared_from_this();  // a reply may release the link
   HangUp();
   failed_ = true;
   failure_ = why;
-  // Full jitter up to the present ceiling, which doubles until a call is answered.
-  const auto ceiling = static_cast<std::uint64_t>(backoff_.count());
-  next_attempt_ = loop_.Now() + Duration(static_cast<std::int64_t>(loop_.RandomWord() % ceiling));
-  backoff_ = std::min(backoff_ * 2, options_.backoff_max);
+  connection_.BackOff();
   AnswerAll(code, why);
   if (shared_->on_link_changed) shared_->on_link_changed();
 }

@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -15,10 +14,8 @@
 #include "client/src/transport/keys.h"
 #include "kv/api/rpc.h"
 #include "kv/base/flat_map.h"
-#include "kv/base/scope.h"
 #include "kv/base/url.h"
-#include "kv/dial/dialer.h"
-#include "kv/dial/frame_link.h"
+#include "kv/dial/rpc_connection.h"
 
 namespace decree::client {
 
@@ -40,7 +37,7 @@ struct LinkShared {
   std::function<void()> on_link_changed = nullptr;  // a link has opened or failed
 };
 
-class Link final : public FrameLink::Owner, public std::enable_shared_from_this<Link> {
+class Link final : public RpcConnection::Owner, public std::enable_shared_from_this<Link> {
  public:
   Link(IoLoop& loop, std::shared_ptr<LinkShared> shared, std::string address,
        LinkOptions options = {});
@@ -62,21 +59,23 @@ class Link final : public FrameLink::Owner, public std::enable_shared_from_this<
   // Answers what is pending; nothing is connected or called afterwards.
   void Close();
 
-  bool open() const { return state_ == State::kOpen; }
-  bool dialling() const { return state_ == State::kConnecting || state_ == State::kGreeting; }
+  bool open() const { return connection_.state() == State::kOpen; }
+  bool dialling() const {
+    return connection_.state() == State::kConnecting || connection_.state() == State::kGreeting;
+  }
   bool failed() const { return failed_; }  // and no call was answered since
   NodeId node() const { return node_; }    // as of the last Hello; 0: unknown
   ClusterId cluster() const { return cluster_; }  // likewise, even if it was refused
   // In the pause after a failure: a call would be refused at once.
-  bool resting() const { return state_ == State::kIdle && loop_.Now() < next_attempt_; }
+  bool resting() const { return connection_.pausing(); }
   // Calls have timed out since anything was heard: somebody else may know better.
   bool silent() const { return silent_since_ != kNever; }
   std::uint64_t protocol() const { return protocol_; }  // of all frames after Hello
-  Duration backoff() const { return backoff_; }  // the longest pause after the next failure
+  Duration backoff() const { return connection_.backoff(); }
   const std::string& address() const { return address_; }
 
  private:
-  enum class State { kIdle, kConnecting, kGreeting, kOpen, kClosed };
+  using State = RpcConnection::State;
   struct Pending {
     RpcReply reply;
     Instant deadline;
@@ -86,10 +85,9 @@ class Link final : public FrameLink::Owner, public std::enable_shared_from_this<
   };
 
   std::uint64_t Refuse(RpcReply reply, Errc code, const std::string& why);
-  void Connect();
-  void OnDialled(Result<Dialer::Socket> socket);
-  void Secure();
-  void OnConnected();
+  Result<std::shared_ptr<const TlsContext>> PrepareHandshake(Wire::Socket& socket) override;
+  std::string Greeting() override;
+  void OnDialFailed(RpcConnection::DialFailure failure, const std::string& detail) override;
   void OnFrame(const Frame& frame) override;
   void OnReadDone() override { silent_since_ = kNever; }
   void OnClosed(const std::string& reason) override;
@@ -110,20 +108,14 @@ class Link final : public FrameLink::Owner, public std::enable_shared_from_this<
   const std::string address_;
   const url::Address target_;
   const LinkOptions options_;
-  State state_ = State::kIdle;
   std::uint64_t protocol_ = 0;
   NodeId node_;
   ClusterId cluster_;
   std::string token_;  // that the node has for this connection
   std::uint64_t first_call_with_token_ = 0;
   Instant check_token_at_;
-  Dialer dialer_;
-  Scope handshakes_;          // of the current connection
-  std::optional<Wire> wire_;  // until frames_ takes it
-  Outbox outbox_{SIZE_MAX};   // Call applies the limit
-  std::shared_ptr<FrameLink> frames_;
-  Instant next_attempt_{};
-  Duration backoff_;
+  Outbox outbox_{SIZE_MAX};  // Call applies the limit
+  RpcConnection connection_;
   bool failed_ = false;  // since a call was answered: nobody is kept waiting for the next try
   std::string failure_;  // the latest
   Instant silent_since_ = kNever;  // when a call timed out and nothing was heard since

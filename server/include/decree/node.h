@@ -31,7 +31,7 @@ namespace decree {
 // Options of Node::BackupWithOptions.
 struct NodeBackupOptions {
   bool full = false;       // share no files with an earlier backup
-  bool take_over = false;  // of a location whose newest backup is another cluster's
+  bool take_over = false;  // of a location that belongs to another cluster
 };
 
 // Options of Node::Restore.
@@ -118,7 +118,7 @@ class Node {
 
   // Backs up the whole cluster while it serves, as `decree backup` does. The directory must be new,
   // or that of an interrupted backup to resume; otherwise kPreconditionFailed. It may also be the
-  // URL of a location. kWrongCluster: the newest backup there is another cluster's.
+  // URL of a location. kWrongCluster: it belongs to another cluster.
   Status Backup(const std::string& directory);
   Status BackupWithOptions(const std::string& directory, NodeBackupOptions options);
   // Verifies a backup and restores it, as `decree restore` does, from a directory or the URL of a

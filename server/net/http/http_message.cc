@@ -5,6 +5,8 @@
 #include <array>
 #include <boost/json/serialize.hpp>
 #include <boost/json/value.hpp>
+#include <chrono>
+#include <format>
 #include <utility>
 
 #include "kv/base/hex.h"
@@ -185,16 +187,8 @@ void AppendResponse(std::string& out, const HttpResponse& response, const Framin
 }
 
 std::string HttpDate(std::uint64_t wall_ms) {
-  const auto seconds = static_cast<time_t>(wall_ms / 1000);
-  tm parts{};
-  gmtime_r(&seconds, &parts);
-  // strftime would use the names of the program's locale.
-  const char* const day = &"SunMonTueWedThuFriSat"[3 * parts.tm_wday];
-  const char* const month = &"JanFebMarAprMayJunJulAugSepOctNovDec"[3 * parts.tm_mon];
-  char text[80];
-  std::snprintf(text, sizeof text, "%.3s, %02d %.3s %d %02d:%02d:%02d GMT", day, parts.tm_mday,
-                month, parts.tm_year + 1900, parts.tm_hour, parts.tm_min, parts.tm_sec);
-  return text;
+  const std::chrono::sys_seconds time{std::chrono::seconds(wall_ms / 1000)};
+  return std::format("{:%a, %d %b %Y %T} GMT", time);  // in English, whatever the program's locale
 }
 
 }  // namespace decree::net

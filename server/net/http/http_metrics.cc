@@ -343,7 +343,7 @@ void Add(Text& text, const node::NodeFigures::Placement& placement) {
              "Moves that are slowing their shard's writers. Reported by the placement leader only.",
              placement.throttling_moves);
   text.Gauge("decree_alarms",
-             "Active alarms, as listed by `decree status`. Reported by the placement leader only.",
+             "Alarms of the kinds without their own metric. Reported by the placement leader only.",
              placement.alarms);
   text.DurationFamily("decree_plan_duration_seconds",
                       "Time to compute a rebalancing plan. Reported by the placement leader only.",

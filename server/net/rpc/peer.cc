@@ -14,11 +14,6 @@ constexpr Duration kMeasureEvery = 1s;  // the round trip
 constexpr Duration kClaimAgainAfter = 60s;
 constexpr char kIsHttpPort[] = "it is an HTTP port, not a node's --listen port";
 
-std::uint64_t Jittered(std::uint64_t word, Duration upto) {
-  return static_cast<std::uint64_t>(upto.count()) / 2 +
-         word % (static_cast<std::uint64_t>(upto.count()) / 2 + 1);
-}
-
 }  // namespace
 
 Peer::Peer(Worker& worker, const LinkIdentity& identity, const PeerTuning& tuning, LogSink log,
@@ -33,7 +28,8 @@ Peer::Peer(Worker& worker, const LinkIdentity& identity, const PeerTuning& tunin
       on_down_(std::move(on_down)),
       outbox_(tuning.outbox_bytes),
       address_(std::move(address)),
-      dialer_(worker, worker.io(), std::move(resolver), tuning.connect_timeout) {}
+      connection_(worker, worker.io(), std::move(resolver),
+                  {tuning.connect_timeout, tuning.backoff_first, tuning.backoff_max}, outbox_) {}
 
 std::string Peer::address() const {
   std::lock_guard lock(mutex_);
@@ -106,9 +102,8 @@ void Peer::SetAddress(const std::string& address) {
     address_ = address;
   }
   worker_.Post([self = shared_from_this()] {
-    if (self->state_ == State::kShut) return;
-    if (self->state_ != State::kIdle) self->CloseLink("the node has a new address");
-    self->retry_at_ = Instant{};
+    if (self->connection_.state() != State::kIdle) self->Down("the node has a new address");
+    self->connection_.EndPause();
   });
 }
 
@@ -121,14 +116,14 @@ void Peer::IdentityChanged() {
     });
   }
   worker_.Post([self = shared_from_this()] {
-    if (self->state_ != State::kGreeting) return;
-    self->CloseLink("reconnecting with this node's newly assigned identity");
-    self->retry_at_ = Instant{};
+    if (self->connection_.state() != State::kGreeting) return;
+    self->Down("reconnecting with this node's newly assigned identity");
+    self->connection_.EndPause();
   });
 }
 
 void Peer::EndBackoff() {
-  worker_.Post([self = shared_from_this()] { self->retry_at_ = Instant{}; });
+  worker_.Post([self = shared_from_this()] { self->connection_.EndPause(); });
 }
 
 void Peer::Claim() {
@@ -139,33 +134,30 @@ void Peer::Claim() {
 
 void Peer::Shutdown() {
   worker_.Post([self = shared_from_this()] {
-    if (self->state_ == State::kUp) self->link_->Kick();  // a busy worker has not flushed yet
+    self->connection_.Flush();  // a busy worker has not flushed yet
     self->told_ = true;
-    self->CloseLink("this node is stopping");
-    self->state_ = State::kShut;
+    self->Down("this node is stopping");
+    self->connection_.Shut();
   });
 }
 
 void Peer::Sever() {
-  dialer_.Cancel();
-  if (link_) link_->Kick();  // the worker may have stopped before it got to Shutdown
-  if (link_) link_->Close();
-  link_.reset();
+  up_ = false;
+  connection_.Flush();  // the worker may have stopped before it got to Shutdown
+  connection_.Shut();
 }
 
 // ---- on the worker ----
 
 void Peer::Kick() {
-  switch (state_) {
-    case State::kUp:
-      return link_->Kick();
-    case State::kDialling:
+  switch (connection_.state()) {
+    case State::kOpen:
+      return connection_.Flush();
+    case State::kConnecting:
     case State::kGreeting:
       return;  // written once the other side said Hello
     case State::kIdle:
-      return Dial();
-    case State::kBackoff:
-      if (worker_.Now() >= retry_at_) return Dial();
+      if (!connection_.pausing()) return Dial();
       [[fallthrough]];
     case State::kShut:
       return FailCalls(outbox_.Drop(), Errc::kUnavailable,
@@ -175,83 +167,65 @@ void Peer::Kick() {
 
 void Peer::Dial() {
   const auto address = ParseHostPort(this->address());
-  state_ = State::kDialling;
   http_port_ = false;
   if (!address) return Down(address.error().detail());
-  dialer_.Dial(address->host, address->port,
-               [this, host = address->host](Result<tcp::socket> socket) {
-                 if (!socket) return Down("connect: " + socket.error().detail());
-                 OnDialled(std::move(*socket), host);
-               });
+  connection_.Dial(weak_from_this(), address->host, address->port);
 }
 
-void Peer::OnDialled(tcp::socket socket, const std::string& host) {
-  state_deadline_ = worker_.Now() + tuning_.connect_timeout;
-  SweepAfter(state_deadline_);
-  dialling_ = std::make_shared<Wire>(std::move(socket));
-  const auto tls = guard_ == nullptr ? nullptr : guard_->tls();
-  if (tls) return Secure(*tls, host, ++attempt_);
-  OnConnected();
+Result<std::shared_ptr<const TlsContext>> Peer::PrepareHandshake(Wire::Socket& socket) {
+  TuneSocket(socket);
+  return guard_ == nullptr ? nullptr : guard_->tls();
 }
 
-void Peer::Secure(const TlsContext& tls, const std::string& host, std::uint64_t attempt) {
-  dialling_->StartTls(tls.NewDialled(host), false,
-                      [self = shared_from_this(), wire = dialling_,
-                       attempt](const boost::system::error_code& failed) {
-                        if (self->attempt_ != attempt) return;
-                        if (failed) return self->Down("TLS: " + wire->WhyNot(failed));
-                        self->OnConnected();
-                      });
+void Peer::OnDialFailed(RpcConnection::DialFailure failure, const std::string& detail) {
+  if (failure == RpcConnection::DialFailure::kTimeout) {
+    return Down("timed out waiting for the handshake");
+  }
+  Down((failure == RpcConnection::DialFailure::kTls ? "TLS: " : "connect: ") + detail);
 }
 
-void Peer::OnConnected() {
-  Wire wire = std::move(*std::exchange(dialling_, nullptr));
-  state_ = State::kGreeting;
-  TuneSocket(wire.socket());
-  link_ = std::make_shared<FrameLink>(std::move(wire), shared_from_this(), outbox_);
+std::string Peer::Greeting() {
   const Hello hello = identity_.ToPeerHello();
   said_node_ = hello.node.value;
   std::string greeting;
   if (claims_) AppendFrame(greeting, static_cast<std::uint16_t>(FrameType::kClaim), {});
-  link_->Start(greeting + EncodeFrame(FrameType::kHello, hello));
+  return greeting + EncodeFrame(FrameType::kHello, hello);
 }
 
 void Peer::OnFrame(const Frame& frame) {
   if (frame.type == static_cast<std::uint16_t>(FrameType::kHello)) return OnHello(frame);
-  if (state_ == State::kUp && frame.type == static_cast<std::uint16_t>(FrameType::kResponse)) {
+  if (up_ && frame.type == static_cast<std::uint16_t>(FrameType::kResponse)) {
     return OnResponse(frame);
   }
-  CloseLink("unexpected frame type " + std::to_string(frame.type));
+  Down("unexpected frame type " + std::to_string(frame.type));
 }
 
 void Peer::OnHello(const Frame& frame) {
   const auto hello = Decode<Hello>(frame.payload);
-  if (!hello) return CloseLink("malformed Hello handshake");
+  if (!hello) return Down("malformed Hello handshake");
   {
     const std::lock_guard lock(hello_mutex_);
     last_hello_ = *hello;
   }
   const auto protocol = CommonProtocol(identity_.ToPeerHello(), *hello);
-  if (!protocol) return CloseLink(protocol.error().detail());
+  if (!protocol) return Down(protocol.error().detail());
   const ClusterId ours{identity_.cluster.load()};
   if (ours && hello->cluster && hello->cluster != ours) return OnOtherCluster(hello->cluster, ours);
   if (node_ && hello->node != node_) {
-    return CloseLink("node " + ToString(hello->node) + " is listening at that address instead");
+    return Down("node " + ToString(hello->node) + " is listening at that address instead");
   }
-  if (state_ == State::kUp) return;
+  if (up_) return;
   if (said_node_ != identity_.node.load()) {
-    CloseLink("reconnecting with this node's newly assigned identity");
-    retry_at_ = Instant{};
+    Down("reconnecting with this node's newly assigned identity");
+    connection_.EndPause();
     return;
   }
-  state_ = State::kUp;
   protocol_ = *protocol;
   up_ = true;
-  state_deadline_ = kNever;
-  backoff_ = Duration{};
+  connection_.ResetBackoff();
   told_ = false;
   SweepAfter(worker_.Now());
-  link_->OpenOutbox();
+  connection_.Open();
 }
 
 // The process at a member's address may be that member after the loss of its data, so it is told
@@ -263,9 +237,9 @@ void Peer::OnOtherCluster(ClusterId theirs, ClusterId ours) {
       node_ ? ""
             : "; this address is ignored and the node stays in its cluster, because --join can "
               "add only a node with an empty data directory to another cluster";
-  CloseLink("the remote side belongs to cluster " + ClusterName(theirs) + ", this node to " +
-                ClusterName(ours) + consequence,
-            Errc::kWrongCluster);
+  Down("the remote side belongs to cluster " + ClusterName(theirs) + ", this node to " +
+           ClusterName(ours) + consequence,
+       Errc::kWrongCluster);
   claims_ = claim;
   if (claim) Dial();
 }
@@ -273,40 +247,26 @@ void Peer::OnOtherCluster(ClusterId theirs, ClusterId ours) {
 void Peer::OnResponse(const Frame& frame) {
   std::uint64_t id = 0;
   RpcResponse response;
-  if (!ParseCallFrame(frame.payload, &id, &response)) return CloseLink("malformed response");
+  if (!ParseCallFrame(frame.payload, &id, &response)) return Down("malformed response");
   Pending pending;
   if (TakeCall(id, &pending)) Answer(std::move(pending), std::move(response));
 }
 
 void Peer::OnClosed(const std::string& reason) {
-  http_port_ = state_ == State::kGreeting && link_ && link_->unparsed().starts_with("HTTP/");
+  http_port_ = !up_ && connection_.frames().unparsed().starts_with("HTTP/");
   Down(http_port_ ? kIsHttpPort : reason);
-}
-
-void Peer::CloseLink(const std::string& reason, Errc unsent) {
-  if (link_) link_->Close();
-  Down(reason, unsent);
 }
 
 // The link is gone: everything in flight is answered, nothing is dialled before the backoff is
 // over.
 void Peer::Down(const std::string& reason, Errc unsent) {
-  if (state_ == State::kShut) return;
-  link_.reset();
-  dialer_.Cancel();
-  if (dialling_) {
-    dialling_->Close();
-    dialling_.reset();
-  }
-  ++attempt_;
-  state_ = State::kBackoff;
+  if (connection_.state() == State::kShut) return;
+  const auto self = shared_from_this();  // the link may be the last to hold this peer
+  connection_.Close();
+  connection_.BackOff();
   claims_ = false;
   const bool was_up = up_.exchange(false);
   if (was_up) ++losses_;
-  state_deadline_ = kNever;
-  backoff_ = std::clamp(backoff_ * 2, tuning_.backoff_first, tuning_.backoff_max);
-  const auto wait = Jittered(worker_.RandomWord(), backoff_);
-  retry_at_ = worker_.Now() + Duration(static_cast<Duration::rep>(wait));
   if (!std::exchange(told_, true) && log_) {
     log_(unsent == Errc::kWrongCluster || http_port_ ? LogLevel::kError : LogLevel::kInfo,
          "connection to " + Name() + " is down: " + reason);
@@ -357,14 +317,13 @@ void Peer::SweepAfter(Instant deadline) {
 
 void Peer::Sweep(Instant now) {
   sweep_for_ = kNever;
-  if (now >= state_deadline_) CloseLink("timed out waiting for the handshake");
-  if (state_ == State::kUp && now >= measure_at_) {
-    round_trip_ = link_->RoundTrip();
+  if (up_ && now >= measure_at_) {
+    round_trip_ = connection_.frames().RoundTrip();
     measure_at_ = NextPeriod(now + tuning_.sweep_after, kMeasureEvery) - tuning_.sweep_after;
   }
   Expire(now);
   std::lock_guard lock(mutex_);
-  SweepAfter(std::min(earliest_, state_ == State::kUp ? measure_at_ : state_deadline_));
+  SweepAfter(std::min(earliest_, up_ ? measure_at_ : kNever));
 }
 
 void Peer::Expire(Instant now) {

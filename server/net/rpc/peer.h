@@ -13,8 +13,7 @@
 
 #include "kv/api/call_frame.h"
 #include "kv/base/log_sink.h"
-#include "kv/dial/dialer.h"
-#include "kv/dial/frame_link.h"
+#include "kv/dial/rpc_connection.h"
 #include "server/net/address.h"
 #include "server/net/asio.h"
 #include "server/net/auth/guard.h"
@@ -25,7 +24,7 @@
 
 namespace decree::net {
 
-class Peer final : public FrameLink::Owner, public std::enable_shared_from_this<Peer> {
+class Peer final : public RpcConnection::Owner, public std::enable_shared_from_this<Peer> {
  public:
   // Node 0: whoever lives at the address. `on_down` runs on the worker when a link that was up is
   // lost. The guard, if there is one, has the certificates of the link.
@@ -65,7 +64,7 @@ class Peer final : public FrameLink::Owner, public std::enable_shared_from_this<
   }
 
  private:
-  enum class State { kIdle, kDialling, kGreeting, kUp, kBackoff, kShut };
+  using State = RpcConnection::State;
   struct Pending {
     Instant deadline;
     Executor* on = nullptr;
@@ -75,6 +74,9 @@ class Peer final : public FrameLink::Owner, public std::enable_shared_from_this<
     std::size_t size = 0;
   };
 
+  Result<std::shared_ptr<const TlsContext>> PrepareHandshake(Wire::Socket& socket) override;
+  std::string Greeting() override;
+  void OnDialFailed(RpcConnection::DialFailure failure, const std::string& detail) override;
   void OnFrame(const Frame& frame) override;
   void OnClosed(const std::string& reason) override;
   // Otherwise each chunk of a snapshot would allocate one, and copy its first part.
@@ -83,14 +85,10 @@ class Peer final : public FrameLink::Owner, public std::enable_shared_from_this<
   void Wake();
   void Kick();
   void Dial();
-  void OnDialled(tcp::socket socket, const std::string& host);
-  void Secure(const TlsContext& tls, const std::string& host, std::uint64_t attempt);
-  void OnConnected();
   void OnHello(const Frame& frame);
   void OnOtherCluster(ClusterId theirs, ClusterId ours);
   void OnResponse(const Frame& frame);
   void Down(const std::string& reason, Errc unsent = Errc::kUnavailable);
-  void CloseLink(const std::string& reason, Errc unsent = Errc::kUnavailable);
   void FailCalls(const Outbox::Dropped& dropped, Errc unsent, const std::string& reason);
   void Refuse(std::uint64_t id, const Error& error);
   bool TakeCall(std::uint64_t id, Pending* pending);
@@ -124,20 +122,13 @@ class Peer final : public FrameLink::Owner, public std::enable_shared_from_this<
   std::atomic<Duration> round_trip_{Duration{}};
   // Of the worker.
   std::uint32_t said_node_ = 0;  // in the Hello of this link
-  State state_ = State::kIdle;
-  std::uint64_t attempt_ = 0;  // a late completion of an earlier attempt is ignored
-  Instant state_deadline_ = kNever;
   Instant sweep_for_ = kNever;  // the deadline whose timer counts
-  Instant retry_at_{};
   Instant measure_at_{};
   Instant claim_at_{};
-  Duration backoff_{};
   bool claims_ = false;     // this connection starts with FrameType::kClaim
   bool told_ = false;       // the failure was logged; once until it works again
   bool http_port_ = false;  // the last connection was answered in HTTP
-  Dialer dialer_;
-  std::shared_ptr<FrameLink> link_;
-  std::shared_ptr<Wire> dialling_;
+  RpcConnection connection_;
 };
 
 }  // namespace decree::net

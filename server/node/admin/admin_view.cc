@@ -283,7 +283,8 @@ admin::Nodes NodesOf(const AdminView& view) {
                      .all_shards = view.cluster().all_shards.contains(id),
                      .ephemeral = node.ephemeral,
                      .health = std::string(NameOf(view.cluster().HealthOf(id).state)),
-                     .alive = view.leader.Alive(id)};
+                     .alive = view.leader.Alive(id),
+                     .draining = node.drains()};
     const auto heard = view.leader.heard().find(id);
     if (heard != view.leader.heard().end() && !heard->second.report.admin_http.empty()) {
       told.admin_http = heard->second.report.admin_http;

@@ -11,6 +11,7 @@
 #include "client/cli/output.h"
 #include "kv/base/base64.h"
 #include "kv/base/random.h"
+#include "kv/base/timestamp.h"
 #include "tests/client/cli/record_reading.h"
 
 namespace decree::cli::input {
@@ -262,7 +263,8 @@ TEST(RecordReaderTest, ReadsExpiries) {
        {"2030-01-01T00:00:00Z", "2030-01-01 05:30+05:30", "2029-12-31T19:00:00.000400-0500"}) {
     EXPECT_EQ(ParseTimestamp(time), kNewYear2030Ms) << time;
   }
-  for (const char* time : {"2030-01-01T00:00:00", "2030-02-30T00:00:00Z", "01/02/2030"}) {
+  for (const char* time :
+       {"2030-01-01T00:00:00", "2030-02-30T00:00:00Z", "01/02/2030", "30-01-31T00:00:00Z"}) {
     EXPECT_EQ(ParseTimestamp(time), std::nullopt) << time;
   }
 }

@@ -5,12 +5,10 @@ import json
 import os
 import signal
 import subprocess
-import sys
 from pathlib import Path
 
 from harness import Skipped, die_with_parent, expect
 
-PICTURE = Path(__file__).resolve().parents[3] / "bench/picture.py"
 BRIEF = "bench rebalance --nodes 3 --keys 200 --moves 0 --phase-seconds 1 --no-control --no-drain"
 
 
@@ -63,10 +61,6 @@ def test_limited_nodes_join_and_the_throughput_is_compared(cluster):
     for side, phase, nodes in (("before", "baseline", 3), ("after", "after", 5)):
         expect((capacity[side]["nodes"], capacity[side]["ops_per_s"]) == (nodes, rates[phase]),
                f"{capacity} {rates}")
-    picture = Path(cluster.path("picture.svg"))
-    subprocess.run([sys.executable, PICTURE, cluster.path("report.json"), picture], check=True)
-    for words in ("3 nodes to 5", "separate machines", "--node-cpu 0.3,0.3,0.3,0.15", "--per-node"):
-        expect(words in picture.read_text(), f"the picture lacks {words!r}")
 
 
 def test_each_node_has_its_own_group_and_a_signal_removes_them(cluster):

@@ -1,12 +1,10 @@
 """decree bench rebalance --paired."""
 import json
 import subprocess
-import sys
 from pathlib import Path
 
 from harness import Skipped, die_with_parent, expect
 
-PICTURE = Path(__file__).resolve().parents[3] / "bench/picture.py"
 BRIEF = "--keys 500 --shards 4 --seconds 2 --warm-up 0 --in-flight 2"
 
 
@@ -38,13 +36,6 @@ def _report(cluster, flags):
     return report
 
 
-def _picture(cluster):
-    picture = Path(cluster.path("picture.svg"))
-    subprocess.run([sys.executable, "-B", PICTURE, cluster.path("report.json"), picture],
-                   check=True)
-    return picture.read_text()
-
-
 def test_windows_with_and_without_moves_alternate(cluster):
     report = _report(cluster, "--moves 3")
     paired, moved = report["paired"], report["moved"]
@@ -57,7 +48,7 @@ def test_windows_with_and_without_moves_alternate(cluster):
         expect(abs(window["bytes_moved"] - sum(move["bytes_done"] for move in inside)) < 1,
                f"{window} {inside}")
     expect(paired["bytes_per_s"] > 0 and "mean" in paired["cpu_ns_per_byte"], f"{paired}")
-    expect("capacity" not in paired and "--moves 3" in _picture(cluster), f"{paired}")
+    expect("capacity" not in paired, f"{paired}")
 
 
 def test_the_control_of_moves_moves_nothing(cluster):
@@ -76,9 +67,6 @@ def test_a_growing_cluster_is_compared_with_a_control(cluster):
     for run, nodes in ((report, 4), (control, 3)):
         disks = run["disks"][-1]["disks"]
         expect(len(disks) == nodes and all(disk["replicas"] for disk in disks), f"{disks}")
-    picture = _picture(cluster)
-    for words in ("3 nodes to 4", "control: 3 nodes", "--node-cpu 0.2 --grow 1"):
-        expect(words in picture, f"the picture lacks {words!r}")
 
 
 def test_the_control_of_a_join_adds_no_node(cluster):

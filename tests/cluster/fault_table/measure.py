@@ -5,6 +5,7 @@ import gc
 import http.client
 import time
 from collections.abc import Iterator
+from pathlib import Path
 
 from harness import Cluster, Failure
 from large_rows import wrk
@@ -118,7 +119,8 @@ def saturated(build: str, seconds: int, cores: float | None) -> tuple[dict[str, 
     Returns the figures and the missed targets. Three nodes have no replicas to balance, so every
     move is a repair.
     """
-    with cpu_limits() as limit, _new_store("Decree", build) as store:
+    with (cpu_limits(Path(build) / "decree-bench-quota") as limit,
+          _new_store("Decree", build) as store):
         store.start()
         earlier_moves = _move_ids(store)
         if cores:

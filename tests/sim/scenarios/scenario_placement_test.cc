@@ -75,6 +75,7 @@ TEST_F(PlacementScenarioTest, MaintenanceDoesNotCancelADrain) {
   Patch(R"({"drain":"off"})");
   for (const char* body : {"", R"({"for_s":1})"})
     ASSERT_EQ(Post("nodes/2:drain", body).status, 202U);
+  EXPECT_EQ(Get("nodes", "/nodes/1/draining"), true);
   world_.RunFor(2 * kSeconds);
   Post("nodes/2:undrain");
   EXPECT_EQ(StateOf(2), "draining");

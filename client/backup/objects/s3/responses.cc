@@ -1,13 +1,14 @@
 #include "client/backup/objects/s3/responses.h"
 
 #include <algorithm>
-#include <array>
 #include <boost/json/parse.hpp>
 #include <charconv>
 #include <chrono>
+#include <sstream>
 #include <utility>
 
 #include "client/backup/objects/s3/xml.h"
+#include "kv/base/timestamp.h"
 
 namespace decree::objects {
 namespace {
@@ -26,51 +27,9 @@ std::string ChildWord(const XmlTree& tree, const std::string& name) {
   return std::string(WithoutBlanks(ChildText(tree, name)));
 }
 
-// `clock` is "HH:MM:SS".
-std::optional<std::uint64_t> CivilTimeMs(std::string_view year_text, std::uint64_t month,
-                                         std::string_view day_text, std::string_view clock) {
-  constexpr std::uint64_t kInvalid = 99;
-  const std::uint64_t year = WholeNumber(year_text).value_or(kInvalid);
-  const std::uint64_t day = WholeNumber(day_text).value_or(kInvalid);
-  const std::uint64_t hour = WholeNumber(clock.substr(0, 2)).value_or(kInvalid);
-  const std::uint64_t minute = WholeNumber(clock.substr(3, 2)).value_or(kInvalid);
-  const std::uint64_t second = WholeNumber(clock.substr(6, 2)).value_or(kInvalid);
-  const std::chrono::year_month_day date(std::chrono::year(static_cast<int>(year)),
-                                         std::chrono::month(static_cast<unsigned>(month)),
-                                         std::chrono::day(static_cast<unsigned>(day)));
-  if (year < 1970 || !date.ok() || clock[2] != ':' || clock[5] != ':') return std::nullopt;
-  if (hour > 23 || minute > 59 || second > 60) return std::nullopt;
-  const auto days =
-      static_cast<std::uint64_t>(std::chrono::sys_days(date).time_since_epoch().count());
-  return (((days * 24 + hour) * 60 + minute) * 60 + second) * 1000;
-}
-
-// "2009-10-12T17:50:30.000". The fraction is optional.
-std::optional<std::uint64_t> ParseTimeWithoutZone(std::string_view text) {
-  constexpr std::size_t kSecondsEnd = 19;
-  if (text.size() < kSecondsEnd || text[4] != '-' || text[7] != '-' || text[10] != 'T') {
-    return std::nullopt;
-  }
-  const auto time = CivilTimeMs(text.substr(0, 4), WholeNumber(text.substr(5, 2)).value_or(0),
-                                text.substr(8, 2), text.substr(11, 8));
-  if (!time || text.size() == kSecondsEnd) return time;
-  const std::string fraction(text.substr(kSecondsEnd + 1));
-  if (text[kSecondsEnd] != '.' || !WholeNumber(fraction)) return std::nullopt;
-  return *time + WholeNumber((fraction + "00").substr(0, 3)).value_or(0);
-}
-
-// The same, followed by "Z" or by an offset such as "+01:00".
-std::optional<std::uint64_t> ParseTimestamp(std::string_view text) {
-  constexpr std::size_t kOffsetBytes = 6;
-  if (text.ends_with('Z')) return ParseTimeWithoutZone(text.substr(0, text.size() - 1));
-  if (text.size() < kOffsetBytes) return std::nullopt;
-  const std::string_view offset = text.substr(text.size() - kOffsetBytes);
-  const auto time = ParseTimeWithoutZone(text.substr(0, text.size() - kOffsetBytes));
-  const auto offset_ms = CivilTimeMs("1970", 1, "1", std::string(offset.substr(1)) + ":00");
-  if (!time || !offset_ms) return std::nullopt;
-  if (offset.starts_with('-')) return *time + *offset_ms;
-  if (offset.starts_with('+') && *time >= *offset_ms) return *time - *offset_ms;
-  return std::nullopt;
+std::optional<std::uint64_t> Since1970(std::optional<std::int64_t> ms) {
+  if (!ms || *ms < 0) return std::nullopt;
+  return static_cast<std::uint64_t>(*ms);
 }
 
 // `field` returns the text of a member, or an empty string.
@@ -78,7 +37,7 @@ template <class Field>
 std::optional<RoleCredentials> ReadRoleCredentials(const Field& field, const char* token_name) {
   const std::string expiration = field("Expiration");
   RoleCredentials role{{field("AccessKeyId"), field("SecretAccessKey"), field(token_name)},
-                       ParseTimestamp(expiration)};
+                       Since1970(ParseTimestamp(expiration))};
   if (!role.expires_ms && !expiration.empty()) return std::nullopt;
   return role;
 }
@@ -104,7 +63,7 @@ Result<ListPage> ParseListPage(std::string_view xml) {
     if (name != "Contents") continue;
     std::string key = ChildText(entry, "Key");
     const auto bytes = WholeNumber(ChildWord(entry, "Size"));
-    const auto stored_ms = ParseTimestamp(ChildWord(entry, "LastModified"));
+    const auto stored_ms = Since1970(ParseTimestamp(ChildWord(entry, "LastModified")));
     if (key.empty() || !bytes || !stored_ms) {
       return BadListPage("an entry of the object list has no valid Key, Size or LastModified");
     }
@@ -143,17 +102,11 @@ std::optional<RoleCredentials> ParseRoleXml(std::string_view xml) {
 }
 
 std::optional<std::uint64_t> ParseHttpDate(std::string_view text) {
-  constexpr std::array<std::string_view, 12> kMonths = {" Jan ", " Feb ", " Mar ", " Apr ",
-                                                        " May ", " Jun ", " Jul ", " Aug ",
-                                                        " Sep ", " Oct ", " Nov ", " Dec "};
-  constexpr std::size_t kDateBytes = 29;
-  if (text.size() != kDateBytes || text.substr(3, 2) != ", " || text[16] != ' ' ||
-      !text.ends_with(" GMT")) {
-    return std::nullopt;
-  }
-  const auto month = std::ranges::find(kMonths, text.substr(7, 5)) - kMonths.begin() + 1;
-  return CivilTimeMs(text.substr(12, 4), static_cast<std::uint64_t>(month), text.substr(5, 2),
-                     text.substr(17, 8));
+  std::istringstream in{std::string(text)};
+  in.imbue(std::locale::classic());
+  std::chrono::sys_seconds time;
+  if (!(in >> std::chrono::parse("%a, %d %b %Y %T GMT", time))) return std::nullopt;
+  return Since1970(std::chrono::milliseconds(time.time_since_epoch()).count());
 }
 
 Duration ParseRetryAfter(std::string_view text, std::string_view date) {
