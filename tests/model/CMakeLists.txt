@@ -10,7 +10,7 @@ decree_program(model-check COLD main.cc DEPS decree_model decree_planted_bugs CL
 # for it.
 file(GLOB core_sources CONFIGURE_DEPENDS ${DECREE_SOURCE_DIR}/kv/base/*.cc
   ${DECREE_SOURCE_DIR}/consensus/*.cc)
-list(FILTER core_sources EXCLUDE REGEX "/url.cc$")
+list(FILTER core_sources EXCLUDE REGEX "/(url|base64).cc$")
 decree_library(decree_model_bugs SOURCES ../support/planted_bugs.cc
   COLD ${core_sources} ${model_sources} DEPS Boost::headers PkgConfig::XXHASH)
 target_compile_definitions(decree_model_bugs PUBLIC DECREE_BUGS)

@@ -199,6 +199,18 @@ json::array SplitZones(const std::string& text) {
   return zones;
 }
 
+int WarnOfFewerReplicas(Context& context, std::uint64_t replicas) {
+  int exit = kExitOk;
+  const auto settings = context.AdminGet<admin::Settings>("/v1/admin/settings", &exit);
+  if (!settings || replicas == 0) return exit;
+  const std::uint64_t before = (settings->replicas - 1) / 2;
+  if (const std::uint64_t after = (replicas - 1) / 2; after < before) {
+    context.err << "warning: the number of lost nodes that a shard survives falls from " << before
+                << " to " << after << '\n';
+  }
+  return exit;
+}
+
 // The server knows which names and values there are.
 void AddSet(CLI::App* group, Context& context) {
   auto name = std::make_shared<std::string>();
@@ -224,6 +236,9 @@ void AddSet(CLI::App* group, Context& context) {
           ""));
   command->callback([&context, name, value, word] {
     context.run = [name, value, word](Context& c) {
+      if (*name == "replicas") {
+        if (const int exit = WarnOfFewerReplicas(c, *value); exit != kExitOk) return exit;
+      }
       json::object body{{*name, *value}};
       if (*word) body[*name] = **word;
       if (*name == "leader_zones") body[*name] = SplitZones(word->value_or(""));

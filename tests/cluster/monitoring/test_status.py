@@ -47,6 +47,13 @@ def test_status_warns_of_fewer_replicas_than_configured(cluster):
         text.startswith("4 of 4 shards have fewer live replicas") for text in warnings()), 30)
 
 
+def test_setting_fewer_replicas_says_what_is_lost(cluster):
+    cluster.first(1)
+    for replicas, warning in ((5, None), (4, "from 2 to 1"), (3, None), (2, "from 1 to 0")):
+        said = run(cluster, "rebalance", "set", "replicas", str(replicas)).stderr.decode()
+        expect(warning in said if warning else not said, f"{replicas}: {said!r}")
+
+
 def test_all_moves_are_paused_and_resumed(cluster):
     cluster.first(2)
     run(cluster, "move", "pause", status=2)
