@@ -856,6 +856,7 @@ paths:
       responses:
         '200': {description: All settings, content: {application/json: {schema: {$ref: '#/components/schemas/Settings'}}}}
         '400': {$ref: '#/components/responses/Problem'}
+        '409': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/tokens:
     get:
@@ -1542,7 +1543,7 @@ components:
             type: object
             required: [kind, node, shard, move, reason]
             properties:
-              shard: {$ref: '#/components/schemas/NullableShardId', description: 'The first of the shards that it concerns'}
+              shard: {$ref: '#/components/schemas/NullableShardId'}
               move: {$ref: '#/components/schemas/NullableId'}
               peer: {type: integer, description: 'With `link_down` and `link_slow`, the other end of the link'}
               kind:
@@ -1893,6 +1894,7 @@ components:
         repair: {$ref: '#/components/schemas/Switch'}
         drain: {$ref: '#/components/schemas/Switch'}
         replicas: {type: integer, minimum: 1, maximum: 5, description: 'Replication factor; if it is even, one replica is a learner'}
+        safe: {type: boolean, writeOnly: true, description: "Unless false, a lower `replicas` that ends the tolerance of a zone's loss is refused"}
         threshold_percent: {type: integer, minimum: 1, maximum: 100}
         disk_high_percent: {type: integer, minimum: 0, maximum: 100, description: 'Replicas leave a disk above this while others have room. It is at least 10. Until it is set, also to 90, replicas stay while 10 GiB are free, and setting 0 restores that'}
         move_rate_bytes_per_s: {type: integer, minimum: 1024, maximum: 1099511627776}

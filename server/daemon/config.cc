@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "kv/base/c_locale.h"
+#include "kv/base/utf8.h"
 #include "server/daemon/check_files.h"
 #include "server/daemon/config_file.h"
 #include "server/daemon/daemon_log.h"
@@ -303,6 +304,12 @@ ConfigOutcome LoadSettings(Flags flags, const Environment& environment) {
   if (!file) return Usage(file.error().detail());
   const Settings settings =
       Merge(flags.values, FromEnvironment(environment), file->values, flags.config_file);
+  for (const auto& [name, setting] : settings) {
+    if (flags.print_config && !std::ranges::all_of(setting.values, IsUtf8)) {
+      return Usage("--print-config: TOML cannot hold the value of " + name +
+                   ", which is not UTF-8");
+    }
+  }
   if (flags.print_config && !flags.check_config) return Stop(0, PrintSettings(settings));
   auto config = ToConfig(settings);
   if (!config) return Usage(config.error().detail());

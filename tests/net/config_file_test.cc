@@ -55,6 +55,11 @@ TEST_F(ConfigFileTest, CheckConfigValidatesWithoutRunning) {
   EXPECT_EQ(LoadFile("data = 'd'\nshards = 7", {"--print-config"}).exit_code, 0);
 }
 
+TEST_F(ConfigFileTest, NoOtherValueIsPrintedForOneThatIsNotUtf8) {
+  const ConfigOutcome outcome = LoadFile("shards = 7", {"--data=d\xff", "--print-config"});
+  EXPECT_EQ(outcome.exit_code, 2) << outcome.text;
+}
+
 TEST_F(ConfigFileTest, ReadsTheSettingsOfBackups) {
   const ConfigOutcome outcome =
       LoadFile("data = 'd'\nbackup-to = 'file:///b'\nbackup_keep_all = '2d'\nrestore-if-new = true",

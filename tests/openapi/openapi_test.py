@@ -46,13 +46,13 @@ def node_routes():
 
 def door_routes():
     text = source("server/net/http/http_routes.cc")
-    for path in re.findall(r'path == "(/[^"]+)"', text):
+    table = text[text.index("kRoutes = "):].partition(";")[0]
+    for path in re.findall(r'{"(/[^"]*)", &HttpRoutes::\w+(?:, kReadOnly)?}', table):
         yield "GET", path
-    for name in ("kScanPath", "kKvPrefix", "kBatchPath", "kWatchPath", "kEventsPath", "IsUi",
-                 "kSessionsPath", "kVersionsPath", "IsSnapshotPath"):
-        assert name in text, name
-    for path in ("/", "/ui", "/ui/index.html"):
-        yield "GET", path
+    assert set(re.findall(r"{(k\w+), ", table)) == {
+        "kKvPrefix", "kScanPath", "kBatchPath", "kVersionsPath", "kSnapshotsPath", "kWatchPath",
+        "kSessionsPath", "kEventsPath", "kAdminPrefix", "kUiPrefix"}, table
+    yield "GET", "/ui/index.html"
     yield "GET", "/ui/{file}"
     yield "GET", "/v1/watch"
     yield "GET", "/v1/versions"
@@ -84,7 +84,7 @@ class OpenApiTest(unittest.TestCase):
     def test_settings_agree_both_ways(self):
         names = set(re.findall(r'name == "(\w+)"', source("server/node/admin/admin_settings.cc")))
         schema = self.document["components"]["schemas"]["Settings"]
-        self.assertEqual(names, set(schema["properties"]))
+        self.assertEqual(names, set(schema["properties"]) - {"safe"})  # which is no setting
 
     def test_every_reference_leads_somewhere_and_every_component_is_used(self):
         used = set()

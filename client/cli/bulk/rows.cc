@@ -6,6 +6,7 @@
 #include "client/cli/output.h"
 #include "kv/base/base64.h"
 #include "kv/base/utf8.h"
+#include "kv/text/encoding.h"
 
 namespace decree::cli {
 namespace {
@@ -43,7 +44,7 @@ bool IsSignedNumber(std::string_view cell) {
 std::string CsvCell(std::string cell) {
   if (LooksLikeFormula(cell) && !IsSignedNumber(cell)) cell.insert(0, 1, '\'');
   const bool plain = !HasCsvPunctuation(cell) && !cell.starts_with(' ') && !cell.ends_with(' ') &&
-                     !cell.starts_with('#');
+                     !cell.starts_with('#') && !cell.starts_with(text::kByteOrderMark);
   if (plain) return cell;
   std::string quoted = "\"";
   for (const char c : cell) quoted.append(c == '"' ? 2 : 1, c);

@@ -80,7 +80,7 @@ class Bundle {
     const std::string begin = "node-" + id + '-';
     const auto reply = context_.db().Admin("GET", "/v1/admin/nodes/" + id + ":inspect");
     const auto told = bulk::ParseAnswer<admin::NodeItself>(reply);
-    if (!told) return Miss(begin + "*", reply);
+    if (!told || reply->status != 200) return Miss(begin + "*", reply);
     Write(begin + "state.txt",
           "version = " + told->version + "\nready = " + (told->ready ? "true\n" : "false\n"));
     Write(begin + "settings.toml", told->settings);

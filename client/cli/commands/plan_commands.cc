@@ -234,12 +234,15 @@ void AddSet(CLI::App* group, Context& context) {
             return ConvertSettingValue(*name, text);
           },
           ""));
-  command->callback([&context, name, value, word] {
-    context.run = [name, value, word](Context& c) {
+  const auto* force = command->add_flag("--force")->description(
+      "Lower replicas although that ends the tolerance of a zone's loss.");
+  command->callback([&context, name, value, word, force] {
+    context.run = [name, value, word, forced = force->count() > 0](Context& c) {
       if (*name == "replicas") {
         if (const int exit = WarnOfFewerReplicas(c, *value); exit != kExitOk) return exit;
       }
       json::object body{{*name, *value}};
+      if (forced) body["safe"] = false;
       if (*word) body[*name] = **word;
       if (*name == "leader_zones") body[*name] = SplitZones(word->value_or(""));
       const std::string said = word->value_or(std::to_string(*value));
@@ -278,10 +281,13 @@ void AddPlanCommands(CLI::App& app, Context& context) {
   auto dry = std::make_shared<bool>(false);
   auto* rebalance = app.add_subcommand("rebalance", "Show and change the balancer's settings.");
   rebalance->require_subcommand(0, 1);
-  rebalance->add_flag("--dry-run", *dry, "Show the plan with reasons, without changing anything.");
+  auto* dry_run = rebalance->add_flag("--dry-run", *dry,
+                                      "Show the plan with reasons, without changing anything.");
   AddSwitch(rebalance, context, "on");
   AddSwitch(rebalance, context, "off");
   AddSet(rebalance, context);
+  // They would inherit the flag, and make their change all the same.
+  for (CLI::App* change : rebalance->get_subcommands({})) change->excludes(dry_run);
   auto watch = std::make_shared<bool>(false);
   rebalance->add_subcommand("status", "Show the balancer's settings and the progress of moves.")
       ->add_flag("--watch", *watch,

@@ -73,8 +73,11 @@ int ChangeBeforeStop(Context& context, const NodeIds& nodes, const NodeChange& c
   auto answer = context.Admin("POST", change.target, change.body, &exit);
   if (!answer) return exit;
   AddSnapshots(answer->json, snapshots);
+  // Not Context::Note, because a script's log needs it too.
+  if (answer->survives && !answer->warning && !context.json_wanted()) {
+    context.err << "note: " << Printable(*answer->survives) << '\n';
+  }
   context.ShowDone(answer->json, change.done, *answer);
-  if (answer->survives && !answer->warning) context.Note(*answer->survives);
   if (waits) {
     context.out.flush();
     exit = wait();

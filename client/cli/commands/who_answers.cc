@@ -56,6 +56,7 @@ int ReportUnreachable(Context& context, const Error& error) {
   const std::size_t quorum = found.voters / 2 + 1;
   std::string what = error.ToString();
   std::string next = "a leader may be under election; try again, or raise --timeout";
+  std::string details;
   if (found.voters == 0) {
     next =
         "check that a node listens at --endpoints (DECREE_ENDPOINTS), and that --timeout is long "
@@ -65,9 +66,11 @@ int ReportUnreachable(Context& context, const Error& error) {
            " of its " + std::to_string(found.voters) + " voters, and " +
            std::to_string(found.reachable_voters) + " can be reached";
     next = "start the unreachable nodes; if they are lost for good, see --recover in decreed(8)";
+    details =
+        "  " + Printable(error.detail()) + '\n';  // A node names the shards that have stopped.
   }
   context.FailWith(kExitUnreachable, what, next);
-  context.err << found.lines;
+  context.err << details << found.lines;
   return kExitUnreachable;
 }
 

@@ -162,7 +162,7 @@ class TableSource final : public RecordSource {
       return InvalidAt(row_.line, problem + ", or pass --format " + format + " if it is data");
     };
     const Cell& first = row_.cells.front();
-    if (first.text.starts_with(text::kByteOrderMark)) {
+    if (first.text.starts_with(text::kByteOrderMark) && !first.quoted) {
       return doubt("the line starts with a byte-order mark; import concatenated files one by one");
     }
     if (first.text.starts_with("# ") && !first.quoted) {

@@ -5,6 +5,7 @@
 
 #include "kv/json/admin_store.h"
 #include "rebalance/placement/display_text.h"
+#include "rebalance/placement/zones.h"
 #include "rebalance/planner/split_planner.h"
 #include "server/node/admin/admin_impl.h"
 #include "server/node/admin/stop_check.h"
@@ -449,11 +450,21 @@ void Impl::ChangeDisk(AdminCall&& call) {
 }
 
 void Impl::PatchSettings(AdminCall&& call) {
-  const Result<json::object> fields = call.Json();
+  Result<json::object> fields = call.Json();
   if (!fields) return call.Fail(fields.error());
   if (!port.state()) return call.Fail(NoPlacementLeader());
+  const Result<RiskOptions> options = ReadRiskOptions(call);
+  if (!options) return call.Fail(options.error());
+  fields->erase("safe");
   const auto change = ReadSettings(*fields, *port.state());
   if (!change) return call.Fail(change.error());
+  admin::Accepted risk;
+  if (const json::value* replicas = fields->if_contains("replicas");
+      replicas != nullptr && (*replicas == 1 || *replicas == 2) &&
+      rebalance::CanSurviveAnyZone(*port.state(), {})) {
+    risk.warning = "with fewer than 3 replicas, the loss of a zone would stop its shards";
+  }
+  if (AnswerInsteadOfChange(call, {.safe = options->safe}, risk)) return;
   const auto answer = [this](const CommandResult&) {
     const rebalance::PlacementState* state = port.state();
     return AdminOk(state ? ToJson(SettingsOf(*state)) : json::object());

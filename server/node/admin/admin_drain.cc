@@ -109,6 +109,12 @@ void AdminService::Impl::Drain(AdminCall&& call, const std::set<NodeId>& nodes,
         DrainAlready(*port.state(), nodes) ? "" : leader.DrainObstacle(nodes);
     if (!obstacle.empty()) return asked.Fail({Errc::kImpossible, rebalance::DisplayText(obstacle)});
     JudgeDrain(*port.state(), nodes, answer);
+    std::set<NodeId> away;
+    for (const auto& [id, other] : port.state()->nodes()) {
+      if (other.state != rebalance::NodeState::kUp || nodes.contains(id)) continue;
+      if (other.maintained(port.Time()) || !leader.Alive(id)) away.insert(id);
+    }
+    if (!away.empty()) *answer.survives += ", after the return of " + rebalance::NameNodes(away);
     answer.note = WhyDrainsWait();
     if (AnswerInsteadOfChange(asked, options, answer)) return;
     struct Pending {

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "bench/cluster/rebalance/placement.h"
 #include "bench/cluster/rebalance/recording.h"
 #include "bench/cluster/results/bench_figures.h"
@@ -114,7 +116,17 @@ TEST(BenchTargetsTest, CalmIntervalsThatDisagreeAreTooNoisyToJudge) {
   EXPECT_EQ(Lookup(report_of(300), "/targets/1/met_text"), "no") << "missed against either side";
 }
 
-TEST(BenchTargetsTest, EachFigureBeyondItsLimitOrNotMeasuredIsMissed) {
+TEST(BenchTargetsTest, AFigureThatWasNotMeasuredIsNotMet) {
+  Recording run = RunWithDrain(2, 1000);
+  run.report["filling"].as_object()["bytes_of_least"] = nullptr;
+  const json::value report = RebalanceReport(run, nullptr);
+  const auto unmeasured = [](const json::value& target) {
+    return target.at("met_text") == "not measured" && target.at("met").is_null();
+  };
+  EXPECT_EQ(std::ranges::count_if(List(report, "targets"), unmeasured), 1);
+}
+
+TEST(BenchTargetsTest, EachFigureBeyondItsLimitIsMissed) {
   const auto set = [](const char* part, const char* figure, const json::value& value) {
     Recording run = RunWithDrain(2, 1000);
     run.report[part].as_object()[figure] = value;
@@ -122,7 +134,6 @@ TEST(BenchTargetsTest, EachFigureBeyondItsLimitOrNotMeasuredIsMissed) {
   };
   EXPECT_EQ(set("filling", "furthest_from_mean", 1.01), 1u);
   EXPECT_EQ(set("filling", "bytes_of_least", 1.11), 1u);
-  EXPECT_EQ(set("filling", "bytes_of_least", nullptr), 1u);
   EXPECT_EQ(set("history", "violations", 1), 1u);
   EXPECT_EQ(set("digests", "unequal", 1), 1u);
   Recording run = RunWithDrain(2, 1000);

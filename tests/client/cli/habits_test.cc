@@ -85,6 +85,13 @@ TEST_F(HabitsTest, SettingsAcceptSizesAndDurations) {
   Say({"rebalance", "set", "replicas", "3MB"}, kExitUsage);
 }
 
+TEST_F(HabitsTest, ADryRunOfRebalanceChangesNoSetting) {
+  Say({"rebalance", "set", "threshold_percent", "5", "--dry-run"}, kExitUsage);
+  Say({"rebalance", "--dry-run", "off"}, kExitUsage);
+  Say({"rebalance", "on", "--dry-run"}, kExitUsage);
+  EXPECT_EQ(store_.admin_body, "");
+}
+
 TEST_F(HabitsTest, NodesAreNamedByIdOrByAUniqueName) {
   Answer("nodes", R"({"nodes":[{"id":1,"name":"east","state":"removed"},{"id":2,"name":"east"},
       {"id":3,"name":"2"},{"id":4,"name":"twin"},{"id":5,"name":"twin"},{"id":6,"name":"a:b"}]})");

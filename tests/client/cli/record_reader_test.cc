@@ -232,6 +232,10 @@ TEST(RecordReaderTest, ACsvExportMayBeSavedAgainWithTabs) {
   ExpectPairs("key\tvalue\texpires_at\tenc\na\t'=1+1\t\t\n", {{"a", "=1+1"}});
 }
 
+TEST(RecordReaderTest, AQuotedKeyMayStartWithAByteOrderMark) {
+  ExpectPairs("key,value,expires_at,enc\na,1,,\n\"\uFEFFz\",2,,\n", {{"a", "1"}, {"\uFEFFz", "2"}});
+}
+
 TEST(RecordReaderTest, ABadLineSpoilsOnlyItself) {
   const std::vector<std::pair<const char*, const char*>> cases = {
       {R"({"key":"a")", "invalid JSON"},

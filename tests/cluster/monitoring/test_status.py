@@ -31,6 +31,8 @@ def test_status_names_the_nodes_that_a_shard_needs(cluster):
         node.kill()
     wait_until("the last node says what it knows", lambda: first.call(
         "GET", "/v1/admin/cluster").json().get("detail", "").endswith("nodes 2, 3, 4, 5"), 60)
+    told = run(cluster, "status", status=5).stderr.decode()
+    expect("shard 0" in told and "nodes 2, 3, 4, 5" in told, told)
 
 
 def test_status_warns_of_fewer_replicas_than_configured(cluster):

@@ -50,7 +50,7 @@ TEST_F(AdminMemoryTest, AKeyStandsForOneRequest) {
   const AdminResponse other = AskOnce(service_, "one", R"({"shard":1,"from":1,"to":2})");
   ExpectProblem(other, 422, "impossible");
   EXPECT_THAT(other.body, HasSubstr("used for another request"));
-  EXPECT_EQ(AskOnce(service_, "one", R"({"for_s":60})", "nodes/2:drain").status, 202u)
+  EXPECT_EQ(AskOnce(service_, "one", R"({"for_s":60,"safe":false})", "nodes/2:drain").status, 202u)
       << "on another path it is another key";
 }
 

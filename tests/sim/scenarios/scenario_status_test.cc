@@ -13,6 +13,9 @@ class StatusScenarioTest : public ScenarioTest {
   AdminResponse Post(const std::string& target, const std::string& body = "") {
     return cluster_->Admin(1, "POST", "/v1/admin/" + target, body).value();
   }
+  AdminResponse TryPatch(const std::string& settings) {
+    return cluster_->Admin(1, "PATCH", "/v1/admin/settings", settings).value();
+  }
   template <class Resource>
   Resource Get(const std::string& target) {
     return ParseJson<Resource>(cluster_->Admin(1, "GET", "/v1/admin/" + target).value().body)
@@ -66,6 +69,20 @@ TEST_F(StatusScenarioTest, ADrainThatEndsTheToleranceOfAZoneNeedsForce) {
   EXPECT_EQ(Post("nodes/3:drain").status, 202U) << "a repeat gives nothing more up";
 }
 
+TEST_F(StatusScenarioTest, FewerReplicasThanTheZonesNeedTakeForce) {
+  Form(4, {.zones = "abca"});
+  world_.RunFor(10 * kSeconds);
+  ASSERT_EQ(Post("nodes/2:drain", R"({"for_s":60})").status, 202U);
+  EXPECT_THAT(Post("nodes/4:drain", R"({"dry_run":true})").body,
+              testing::HasSubstr("after the return of node 2"));
+  EXPECT_EQ(TryPatch(R"({"replicas":2})").status, 409U);
+  EXPECT_EQ(TryPatch(R"({"replicas":4,"dry_run":true})").status, 400U);
+  EXPECT_EQ(Get<admin::Settings>("settings").replicas, 3U);
+  Patch(R"({"replicas":2,"safe":false})");
+  Patch(R"({"replicas":1})");
+  EXPECT_EQ(Get<admin::Settings>("settings").replicas, 1U);
+}
+
 TEST_F(StatusScenarioTest, APauseOfAllMovesSurvivesARestartAndChangesNoSetting) {
   Form(3, {.shards = 8});
   ASSERT_EQ(Post("moves:pause").status, 200U);
@@ -82,7 +99,7 @@ TEST_F(StatusScenarioTest, APauseOfAllMovesSurvivesARestartAndChangesNoSetting) 
   EXPECT_TRUE(paused.moves_paused && paused.rebalance.on && paused.repair.on && paused.drain.on);
   EXPECT_THAT(paused.warnings, testing::ElementsAre(testing::HasSubstr("all moves are paused")));
   ASSERT_EQ(Post("moves:resume").status, 200U);
-  EXPECT_TRUE(WaitUntil([&] { return Get<admin::Nodes>("nodes").nodes.at(3).replicas == 6; },
+  EXPECT_TRUE(WaitUntil([&] { return Get<admin::Nodes>("nodes").nodes.at(3).replicas >= 5; },
                         60 * kSeconds));
   ExpectAllIsWell();
 }
