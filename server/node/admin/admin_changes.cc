@@ -360,6 +360,9 @@ void Impl::Maintain(AdminCall&& call, NodeId node) {
   if (!*seconds || **seconds == 0) {
     return call.Fail({Errc::kInvalidArgument, "maintenance requires 'for_s' greater than 0"});
   }
+  if (**seconds > rebalance::kLongestMaintenanceMs / 1000) {
+    return call.Fail({Errc::kInvalidArgument, "maintenance lasts a day at most"});
+  }
   const Result<RiskOptions> options = ReadRiskOptions(call);
   if (!options) return call.Fail(options.error());
   const Duration max_wait = call.patience * 2 / 3;

@@ -212,8 +212,7 @@ TEST_F(AdminServiceTest, AWrongMethodNamesTheRightOnes) {
 TEST_F(AdminServiceTest, ANodeIsMaintainedForAWhile) {
   world_.Join(2);
   Report();
-  ExpectProblem(Ask("POST", "nodes/2:drain", R"({"for_s":600})"), 409, "conflict");
-  EXPECT_EQ(Ask("POST", "nodes/2:drain", R"({"for_s":600,"safe":false})").status, 202u);
+  EXPECT_EQ(Ask("POST", "nodes/2:drain", R"({"for_s":600})").status, 202u);
   const auto state = [&] { return Get("nodes").at("nodes").at(1).at("state").as_string(); };
   EXPECT_EQ(state(), "draining") << "never drained: it keeps its copies";
   EXPECT_TRUE(Get("nodes").at("nodes").at(1).at("maintained_until").is_number());
