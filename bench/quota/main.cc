@@ -3,6 +3,7 @@
 // Makes running processes share a CPU quota, as `decree bench --node-cpu` does for its nodes.
 // Prints "limited", and removes the cgroup when its input ends. The processes must have ended by
 // then.
+#include <cmath>
 #include <iostream>
 #include <limits>
 #include <string>
@@ -15,7 +16,7 @@ namespace {
 using decree::cli::CpuGroups;
 
 decree::Status Limit(double cores, const std::vector<std::string>& processes) {
-  if (!(cores >= CpuGroups::kMinCores && cores <= CpuGroups::kMaxCores)) {
+  if (std::isnan(cores) || cores < CpuGroups::kMinCores || cores > CpuGroups::kMaxCores) {
     return decree::Error(decree::Errc::kInvalidArgument, "CORES must be from 0.05 to 1024");
   }
   const auto groups = CpuGroups::Create({cores});

@@ -16,7 +16,7 @@ bool TakesReplicas(const NodeRecord& node) {
 struct LostReplicas {
   std::size_t count = 0;
   std::size_t without_quorum = 0;  // of those
-  bool replaceable = false;  // for at least one, some node is left that could take it
+  bool replaceable = false;        // for at least one, some node is left that could take it
 };
 
 LostReplicas FindLost(const PlacementState& state, const std::set<ShardId>& unavailable,

@@ -30,7 +30,6 @@ struct RecordFields {
 // Also checks the limits on keys and values.
 Result<Record> MakeRecord(RecordFields fields);
 
-
 // A finite decimal number that fills the field.
 std::optional<double> ParseNumber(std::string_view field);
 // A positive number of units, rounded up to a millisecond.

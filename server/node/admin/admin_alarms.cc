@@ -49,8 +49,8 @@ void AddAvailabilityAlarm(const AdminView& view, Alarms& alarms) {
   }
   // With a leader, the voters run. Full or damaged ones still serve some requests.
   const std::string names = rebalance::NameGroups(shards);
-  std::string reason = led ? "requests to " + names + " can fail"
-                           : "reads and writes of " + names + " have stopped";
+  std::string reason =
+      led ? "requests to " + names + " can fail" : "reads and writes of " + names + " have stopped";
   reason += ", because the usable voters are no majority";
   for (const auto& [remedy, nodes] : remedies) {
     reason.append("; ").append(remedy).append(" ").append(rebalance::NameNodes(nodes));

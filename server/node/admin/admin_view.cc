@@ -197,6 +197,7 @@ std::vector<admin::PendingSplit> PendingSplitsOf(const AdminView& view) {
   });
   pending.resize(std::min(pending.size(), kMaxShown));
   std::vector<admin::PendingSplit> splits;
+  splits.reserve(pending.size());
   for (const rebalance::PendingSplit& split : pending) {
     splits.push_back({split.shard, split.starts_in_s, split.rule, DisplayText(split.reason)});
   }

@@ -36,8 +36,8 @@ struct AdminView {
     if (!cached_cluster) cached_cluster = leader.View();
     return *cached_cluster;
   }
-  mutable std::optional<rebalance::ClusterView> cached_cluster = {};
-  mutable std::optional<std::map<ShardId, ShardId>> cached_parents = {};  // see HealthOf
+  mutable std::optional<rebalance::ClusterView> cached_cluster;
+  mutable std::optional<std::map<ShardId, ShardId>> cached_parents;  // see HealthOf
 };
 
 // ---- the verdict on the cluster's health, which every interface shows (admin_health.cc) ----
