@@ -165,7 +165,8 @@ def test_a_drain_and_a_removal_name_them(cluster):
     expect(all(read_status(first, snapshot, key) == 200 for key in keys), "the drain ended it")
 
     done = run(cluster, "node", "drain", 3, 4)
-    expect(done.stderr == b"", f"they hold no snapshot: {done}")
+    note = b"note: after the drain of nodes 3, 4, the loss of one more node can stop the cluster\n"
+    expect(done.stderr == note, f"they hold no snapshot: {done}")
     run(cluster, "node", "undrain", 3, "nobody", status=2)
     done = run(cluster, "node", "undrain", 3, 1, "node-4", status=1)
     expect(done.stdout == b"node 3 takes replicas again\nnode 4 takes replicas again\n", f"{done}")
