@@ -2,12 +2,13 @@
 #pragma once
 
 #include "bench/cluster/bench_serve.h"
+#include "bench/cluster/results/serve_report.h"
 
 namespace decree::cli {
 
 // `in_flight` counts threads.
 struct CacheBenchArgs : ServeBenchArgs {};
 
-BenchResult RunBench(Context& context, const CacheBenchArgs& args);
+BenchResult<report::Serve> RunBench(Context& context, const CacheBenchArgs& args);
 
 }  // namespace decree::cli

@@ -37,18 +37,15 @@ BenchCluster::BenchCluster(Context& context, const BenchArgs& args,
   if (local_) AwaitIdle(Planned::kNothing);
 }
 
-json::object BenchCluster::Header(const std::string& benchmark) const {
-  return {{"benchmark", benchmark},
-          {"version", DECREE_VERSION},
-          {"machine", MachineJson(sync_us_)},
-          {"daemon", daemon_}};
+report::Header BenchCluster::Header(const std::string& benchmark) const {
+  return {.benchmark = benchmark, .machine = MachineJson(sync_us_), .daemon = daemon_};
 }
 
-json::object BenchCluster::SaySize() {
+report::ClusterSize BenchCluster::SaySize() {
   const admin::Cluster cluster = Summary();
   Say((local_ ? "" : "using a running cluster: ") + CellText(cluster.nodes_up) + " nodes, " +
       CellText(cluster.shards) + " shards");
-  return {{"nodes", cluster.nodes_up}, {"shards", cluster.shards}};
+  return {.nodes = cluster.nodes_up, .shards = cluster.shards};
 }
 
 void BenchCluster::Say(const std::string& progress) const {
@@ -87,9 +84,11 @@ std::unique_ptr<HttpPool> BenchCluster::ConnectHttp(HttpPool::Options options) {
 
 void BenchCluster::Set(const json::object& settings) {
   Call("PATCH", "settings", settings);
-  for (const auto& setting : settings)
-    context_.err << "setting " << setting.key() << " is now " << Field(settings, setting.key())
+  for (const auto& [name, value] : settings) {
+    context_.err << "setting " << name << " is now "
+                 << (value.is_string() ? value.get_string().c_str() : json::serialize(value))
                  << std::endl;
+  }
 }
 
 admin::Move BenchCluster::Move(const admin::MoveRequest& request) {

@@ -9,7 +9,7 @@
 #include "bench/cluster/cpu_groups.h"
 #include "bench/cluster/load/bench_client.h"
 #include "bench/cluster/load/http_pool.h"
-#include "bench/cluster/results/report_fields.h"
+#include "bench/cluster/results/report.h"
 #include "bench/demo/demo_cluster.h"
 #include "client/cli/context.h"
 #include "kv/json/admin_moves.h"
@@ -41,8 +41,9 @@ struct BenchArgs {
   std::string protocol = "native";
 };
 
+template <class Report>
 struct BenchResult {
-  json::object report;
+  Report report;
   std::vector<std::string> problems;
 };
 
@@ -57,9 +58,8 @@ class BenchCluster {
   const ClientOptions& ConnectOptions() const { return options_; }  // those of db()
   DemoCluster* local() { return local_ ? &*local_ : nullptr; }
   RequestCounts* counts() { return counts_.get(); }
-  // The start of a report: the benchmark's name, the version, the machine and the daemon's options.
-  json::object Header(const std::string& benchmark) const;
-  json::object SaySize();  // and returns it, as `nodes` and `shards`
+  report::Header Header(const std::string& benchmark) const;
+  report::ClusterSize SaySize();  // and returns it
   void Say(const std::string& progress) const;
   void Warn(const std::string& text) const { context_.err << text << std::endl; }
 

@@ -26,13 +26,16 @@ int RunAndReport(Context& context, const Args& args) try {
   for (const std::string& file : {args.json, args.html}) OrThrow(CheckWritable(file));
   auto [report, problems] = RunBench(context, args);
   if (Interrupted()) return kExitInterrupted;
-  PrintReport(context, report);
-  OrThrow(SaveReport(report, args.json, args.html));
-  for (const json::value& target : List(report, "targets")) {
-    if (!args.judge || At(target, "met") == true || At(target, "met_text") == kFixedRate) continue;
-    problems.push_back(At(target, "met") == false ? "a target was missed"
-                                                  : "a target could not be judged");
-    break;
+  const json::value as_json = ToJson(report);
+  context.json_wanted() ? void(context.Show(as_json, {})) : PrintReport(context, report);
+  OrThrow(SaveReport(as_json.as_object(), args.json, args.html));
+  if constexpr (requires { report.targets; }) {
+    const auto unmet = std::ranges::find_if(report.targets, [](const report::Target& target) {
+      return target.met != true && target.met_text != kFixedRate;
+    });
+    if (args.judge && unmet != report.targets.end())
+      problems.push_back(unmet->met == false ? "a target was missed"
+                                             : "a target could not be judged");
   }
   for (const std::string& problem : problems) context.err << "PROBLEM: " << problem << '\n';
   return problems.empty() ? kExitOk : kExitError;

@@ -42,7 +42,7 @@ bool SyncToDisk(const fs::path& path) {
 }
 
 // Seconds from the intent of a move to each later stage, from the placement log.
-json::object StageTimes(BenchCluster& cluster, const admin::Move& move) {
+report::TimedMove StageTimes(BenchCluster& cluster, const admin::Move& move) {
   const std::string id = CellText(move.id);
   if (!move.done()) {
     throw BenchFailure({Errc::kConflict, "move " + id + " was rolled back: " +
@@ -56,16 +56,18 @@ json::object StageTimes(BenchCluster& cluster, const admin::Move& move) {
     }
     throw BenchFailure({Errc::kIo, "no " + kind + " decree in the placement log for move " + id});
   };
-  json::object times{{"bytes", move.bytes_total},
-                     {"switch_pause_ms", ToJson(move.switch_pause_ms)}};
-  for (const std::string stage : {"catch_up", "verify", "seal", "done"})
-    times[stage + "_s"] = at("move_" + stage) - at("move_intent");
-  return times;
+  const double intent = at("move_intent");
+  return {.bytes = move.bytes_total,
+          .switch_pause_ms = move.switch_pause_ms,
+          .catch_up_s = at("move_catch_up") - intent,
+          .verify_s = at("move_verify") - intent,
+          .seal_s = at("move_seal") - intent,
+          .done_s = at("move_done") - intent};
 }
 
 // cp and sync of the files where the move has left them, hot as it left them. Each copy is synced
 // by itself: a sync of everything would also wait for what the nodes write.
-Status CopyFiles(const std::string& data, json::object& times) {
+Status CopyFiles(const std::string& data, report::TimedMove& times) {
   const fs::path copies = data + ".copies";
   double bytes = 0;
   std::error_code bad;
@@ -82,61 +84,62 @@ Status CopyFiles(const std::string& data, json::object& times) {
     bytes += static_cast<double>(fs::file_size(copy, bad));
   }
   if (!SyncToDisk(copies)) return Error(Errc::kIo, "cannot sync " + copies.string());
-  times["copy_s"] = Seconds(Clock::now() - began);
-  times["copy_bytes"] = bytes;
+  times.copy_s = Seconds(Clock::now() - began);
+  times.copy_bytes = bytes;
   fs::remove_all(copies, bad);
   return {};
 }
 
+using TimedMoves = std::vector<report::TimedMove>;
+using MoveFigure = double report::TimedMove::*;
+
 // Of one figure of all moves, divided by another if that is given.
-double MedianOf(const json::array& moves, const char* figure, const char* per = nullptr) {
+double MedianOf(const TimedMoves& moves, MoveFigure figure, MoveFigure per = nullptr) {
   std::vector<double> figures;
-  for (const json::value& one : moves)
-    figures.push_back(Share(Number(one, figure), per != nullptr ? Number(one, per) : 1));
-  return Number(SpreadJson(figures), "median");
+  for (const report::TimedMove& one : moves)
+    figures.push_back(Share(one.*figure, per != nullptr ? one.*per : 1));
+  return RangeOf(figures).median;
 }
 
 // Of the files' bytes a second up to a moment of the move, alone and against the copy.
-json::object SpeedJson(const json::array& moves, const char* moment) {
-  const double mib_per_s = MedianOf(moves, "copy_bytes", moment) / (1 << 20);
-  return {{"seconds", MedianOf(moves, moment)},
-          {"mib_per_s", mib_per_s},
-          {"of_copy", MedianOf(moves, "copy_s", moment)}};
+report::MoveSpeed SpeedUpTo(const TimedMoves& moves, MoveFigure moment) {
+  return {.seconds = MedianOf(moves, moment),
+          .mib_per_s = MedianOf(moves, &report::TimedMove::copy_bytes, moment) / (1 << 20),
+          .of_copy = MedianOf(moves, &report::TimedMove::copy_s, moment)};
 }
 
 }  // namespace
 
 // Two nodes and one shard of one copy, so that a move carries it from process to process.
-BenchResult RunBench(Context& context, const MoveBenchArgs& args) {
+BenchResult<report::Move> RunBench(Context& context, const MoveBenchArgs& args) {
   BenchCluster cluster(context, args, kMoveTimeout);
   cluster.Set({{"replicas", 1}, {"rebalance", "off"}, {"move_rate_bytes_per_s", kHighestRate}});
   OrThrow(cluster.local()->AddNode());
   const std::uint64_t keys = std::max<std::uint64_t>(1, (args.mib << 20) / args.value_bytes);
   cluster.Say("fill: " + std::to_string(keys) + " keys of " + FormatBytes(args.value_bytes));
   OrThrow(Dataset({keys, args.value_bytes, Dataset::Numbered(kBenchPrefix)}).Fill(cluster.db()));
-  json::array moves;
+  TimedMoves moves;
   for (std::uint32_t i = 0; i < args.moves; ++i) {
     const DemoNode& from = cluster.local()->nodes()[i % 2];
     const DemoNode& to = cluster.local()->nodes()[1 - i % 2];
     const admin::Move move = cluster.Move({ShardId{0}, from.id, to.id});
-    json::value& times = moves.emplace_back(StageTimes(cluster, move));
-    OrThrow(CopyFiles(to.data, times.as_object()));
-    cluster.Say("move " + CellText(move.id) + ": " + FormatBytes(Number(times, "bytes")) + " in " +
-                FormatSeconds(Number(times, "done_s")) + ", cp and sync " +
-                FormatSeconds(Number(times, "copy_s")));
+    report::TimedMove& times = moves.emplace_back(StageTimes(cluster, move));
+    OrThrow(CopyFiles(to.data, times));
+    cluster.Say("move " + CellText(move.id) + ": " + FormatBytes(static_cast<double>(times.bytes)) +
+                " in " + FormatSeconds(times.done_s) + ", cp and sync " +
+                FormatSeconds(times.copy_s));
   }
   cluster.Stop();
-  json::object report = cluster.Header("move");
-  report["settings"] = {
-      {"mib", args.mib}, {"value_bytes", args.value_bytes}, {"moves", args.moves}};
-  report.insert({{"moves", moves},
-                 {"copy_mib_per_s", MedianOf(moves, "copy_bytes", "copy_s") / (1 << 20)},
-                 {"up_to_catch_up", SpeedJson(moves, "catch_up_s")},
-                 {"up_to_verify", SpeedJson(moves, "verify_s")},
-                 {"verified", SpeedJson(moves, "seal_s")},
-                 {"done", SpeedJson(moves, "done_s")}});
-  report.emplace("targets", MoveTargets(report));
-  return {report};
+  report::Move run{cluster.Header("move")};
+  run.settings = {.mib = args.mib, .value_bytes = args.value_bytes, .moves = args.moves};
+  run.moves = moves;
+  run.copy_mib_per_s = SpeedUpTo(moves, &report::TimedMove::copy_s).mib_per_s;
+  run.up_to_catch_up = SpeedUpTo(moves, &report::TimedMove::catch_up_s);
+  run.up_to_verify = SpeedUpTo(moves, &report::TimedMove::verify_s);
+  run.verified = SpeedUpTo(moves, &report::TimedMove::seal_s);
+  run.done = SpeedUpTo(moves, &report::TimedMove::done_s);
+  run.targets = MoveTargets(run);
+  return {run};
 }
 
 }  // namespace decree::cli

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "bench/cluster/bench_cluster.h"
+#include "bench/cluster/results/move_report.h"
 
 namespace decree::cli {
 
@@ -13,6 +14,6 @@ struct MoveBenchArgs : BenchArgs {
   std::uint32_t moves = 5;  // there and back in turn
 };
 
-BenchResult RunBench(Context& context, const MoveBenchArgs& args);
+BenchResult<report::Move> RunBench(Context& context, const MoveBenchArgs& args);
 
 }  // namespace decree::cli

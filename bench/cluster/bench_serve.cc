@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <functional>
 
 #include "bench/cluster/kernel_counts.h"
 #include "bench/cluster/load/bank.h"
@@ -17,8 +18,19 @@ namespace {
 struct ServedCase {
   std::string workload;
   std::size_t in_flight = 0;  // 0: at a rate
-  json::array runs;
+  std::vector<report::ServeRun> runs;
 };
+
+// Of the runs that have the figure.
+Omittable<report::Range> RangeOver(const ServedCase& one, const auto& figure_of) {
+  std::vector<double> figures;
+  for (const report::ServeRun& run : one.runs) {
+    if (const std::optional<double> figure = std::invoke(figure_of, run))
+      figures.push_back(*figure);
+  }
+  if (figures.empty()) return {};
+  return RangeOf(figures);
+}
 
 class ServeBench {
  public:
@@ -27,7 +39,7 @@ class ServeBench {
         cluster_(context, args, context.timeout()),
         data_({args.keys, args.value_bytes}) {}
 
-  BenchResult Run() {
+  BenchResult<report::Serve> Run() {
     Prepare();
     std::vector<ServedCase> cases;
     for (const std::string& workload : args_.workloads) {
@@ -38,12 +50,11 @@ class ServeBench {
       }
     }
     // Runs are the outer loop, so that a slow moment of the machine meets every case.
-    json::object previous;
+    report::ServeRun previous;
     for (std::uint32_t run = 1; run <= args_.runs; ++run) {
       for (ServedCase& one : cases) one.runs.push_back(previous = Measure(one, run, previous));
     }
-    json::array& results = result_.report["results"].emplace_array();
-    for (const ServedCase& one : cases) results.push_back(CaseJson(one));
+    for (const ServedCase& one : cases) result_.report.results.push_back(Summarize(one));
     if (bank_) AuditBank();
     cluster_.Stop();
     return result_;
@@ -52,13 +63,14 @@ class ServeBench {
  private:
   void Prepare() {
     if (!args_.running) cluster_.Set({{"rebalance", "off"}});
-    json::object size = cluster_.SaySize();
-    size["started_for_it"] = !args_.running;
-    result_.report = cluster_.Header(args_.name);
-    result_.report["cluster"] = size;
-    result_.report["settings"] = {{"keys", args_.keys},         {"value_bytes", args_.value_bytes},
-                                  {"seconds", args_.seconds},   {"warm_up", args_.warm_up},
-                                  {"protocol", args_.protocol}, {"runs", args_.runs}};
+    result_.report = {cluster_.Header(args_.name)};
+    result_.report.cluster = {cluster_.SaySize(), /*started_for_it=*/!args_.running};
+    result_.report.settings = {.keys = args_.keys,
+                               .value_bytes = args_.value_bytes,
+                               .seconds = args_.seconds,
+                               .warm_up = args_.warm_up,
+                               .protocol = args_.protocol,
+                               .runs = args_.runs};
     if (args_.accounts > 0) {
       const std::uint32_t roots = OrThrow(cluster_.db().ShardCount());
       if (!bank_.emplace("bench/account/", args_.accounts, roots).spans_shards()) {
@@ -80,8 +92,8 @@ class ServeBench {
         "total: " + std::to_string(total) + ", expected " + std::to_string(bank_->total());
     cluster_.Say(line);
     if (total != bank_->total()) result_.problems.push_back("the accounts have a wrong " + line);
-    result_.report["bank"] = {
-        {"accounts", args_.accounts}, {"total", total}, {"expected_total", bank_->total()}};
+    result_.report.bank = report::BankAudit{
+        .accounts = args_.accounts, .total = total, .expected_total = bank_->total()};
   }
 
   struct Usage {
@@ -100,7 +112,8 @@ class ServeBench {
   }
 
   // Each run of transfers follows a run of puts with as many in flight.
-  json::object Measure(const ServedCase& one, std::uint32_t run, const json::value& previous) {
+  report::ServeRun Measure(const ServedCase& one, std::uint32_t run,
+                           const report::ServeRun& previous) {
     const std::string how = one.in_flight == 0 ? FormatCount(args_.rate) + " ops/s"
                                                : std::to_string(one.in_flight) + " in flight";
     cluster_.Say(one.workload + ", " + how + ", run " + std::to_string(run));
@@ -124,40 +137,42 @@ class ServeBench {
     for (const std::string& complaint : load.complaints())
       bulk::KeepFirst(result_.problems, complaint);
 
-    json::object record = IntervalJson(measured);
+    report::ServeRun record{TrafficOf(measured)};
     const auto ops = static_cast<double>(measured.completed);
-    record["seconds"] = args_.seconds;  // without a rounding error
-    record["load_cpu_us_per_op"] = Share(after.load_cpu_us - before.load_cpu_us, ops);
+    record.seconds = args_.seconds;  // without a rounding error
+    record.load_cpu_us_per_op = Share(after.load_cpu_us - before.load_cpu_us, ops);
     if (!args_.running)
-      record["server_cpu_us_per_op"] = Share(after.server_cpu_us - before.server_cpu_us, ops);
+      record.server_cpu_us_per_op = Share(after.server_cpu_us - before.server_cpu_us, ops);
     if (const auto written = after.disk_bytes - before.disk_bytes;
         written > 0 && measured.put_bytes > 0)
-      record["disk_bytes_per_byte_put"] =
+      record.disk_bytes_per_byte_put =
           static_cast<double>(written) / static_cast<double>(measured.put_bytes);
     if (mix != nullptr) return record;
-    record["least_served"] = std::ranges::min(measured.served);
-    record["rate_to_puts"] = Share(measured.rate(), Number(previous, "ops_per_s"));
-    record["p50_to_puts"] =
-        Share(Ms(measured.Latency().Percentile(50)), Number(At(previous, "all"), "p50_ms"));
+    record.least_served = std::ranges::min(measured.served);
+    record.rate_to_puts = Share(measured.rate(), previous.ops_per_s);
+    record.p50_to_puts = Share(record.all.p50_ms, previous.all.p50_ms);
     return record;
   }
 
-  json::object CaseJson(const ServedCase& one) const {
-    json::object record{{"workload", one.workload}, {"runs", one.runs}};
-    if (one.in_flight > 0) record["in_flight"] = one.in_flight;
-    if (one.in_flight == 0) record["rate"] = args_.rate;
-    for (const std::string_view pointer :
-         {"/ops_per_s", "/failed", "/server_cpu_us_per_op", "/load_cpu_us_per_op",
-          "/disk_bytes_per_byte_put", "/least_served", "/rate_to_puts", "/p50_to_puts",
-          "/all/p50_ms", "/all/p99_ms", "/all/p999_ms"}) {
-      std::vector<double> figures;
-      for (const json::value& run : one.runs) {
-        if (const json::value figure = Lookup(run, pointer); !figure.is_null())
-          figures.push_back(figure.to_number<double>());
-      }
-      if (!figures.empty()) record[pointer.substr(pointer.rfind('/') + 1)] = SpreadJson(figures);
-    }
-    return record;
+  report::ServeCase Summarize(const ServedCase& one) const {
+    using Run = report::ServeRun;
+    report::ServeCase summary{
+        .workload = one.workload,
+        .runs = one.runs,
+        .ops_per_s = RangeOver(one, &Run::ops_per_s).value_or(report::Range()),
+        .failed = RangeOver(one, &Run::failed),
+        .server_cpu_us_per_op = RangeOver(one, &Run::server_cpu_us_per_op),
+        .load_cpu_us_per_op = RangeOver(one, &Run::load_cpu_us_per_op),
+        .disk_bytes_per_byte_put = RangeOver(one, &Run::disk_bytes_per_byte_put),
+        .least_served = RangeOver(one, &Run::least_served),
+        .rate_to_puts = RangeOver(one, &Run::rate_to_puts),
+        .p50_to_puts = RangeOver(one, &Run::p50_to_puts),
+        .p50_ms = RangeOver(one, [](const Run& run) { return run.all.p50_ms; }),
+        .p99_ms = RangeOver(one, [](const Run& run) { return run.all.p99_ms; }),
+        .p999_ms = RangeOver(one, [](const Run& run) { return run.all.p999_ms; })};
+    if (one.in_flight > 0) summary.in_flight = one.in_flight;
+    if (one.in_flight == 0) summary.rate = args_.rate;
+    return summary;
   }
 
   const ServeBenchArgs& args_;
@@ -165,12 +180,12 @@ class ServeBench {
   Dataset data_;
   std::optional<Bank> bank_;
   std::uint64_t seed_ = 0;  // differs between loads, so that none finds its keys in a cache
-  BenchResult result_;
+  BenchResult<report::Serve> result_;
 };
 
 }  // namespace
 
-BenchResult RunBench(Context& context, const ServeBenchArgs& args) {
+BenchResult<report::Serve> RunBench(Context& context, const ServeBenchArgs& args) {
   return ServeBench(context, args).Run();
 }
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "bench/cluster/bench_cluster.h"
+#include "bench/cluster/results/serve_report.h"
 
 namespace decree::cli {
 
@@ -22,6 +23,6 @@ struct ServeBenchArgs : BenchArgs {
   bool cache = false;  // see bench_cache.h
 };
 
-BenchResult RunBench(Context& context, const ServeBenchArgs& args);
+BenchResult<report::Serve> RunBench(Context& context, const ServeBenchArgs& args);
 
 }  // namespace decree::cli

@@ -91,14 +91,14 @@ std::vector<std::string> DemoLoad::Print(std::ostream& out) {
       << kAccounts << " accounts; total " << count(total_.load()) << " in "
       << count(loads_[kAuditLoad].requests()) << " audits (" << wrong_audits_ << " wrong), "
       << loads_[kTransferLoad].failed() + loads_[kAuditLoad].failed() << " failed\n";
-  json::array rows;
+  std::vector<report::Phase> rows;
   for (const DemoLoadIndex index : {kNativeLoad, kHttpLoad}) {
     for (Interval& phase : ByName(loads_[index].Stop())) {
       phase.name = "  " + phase.name + (index == kHttpLoad ? ", HTTP" : ", C++ client");
-      rows.push_back(IntervalJson(phase));
+      rows.push_back({TrafficOf(phase)});
     }
   }
-  Table table = IntervalTable(rows);
+  Table table = PhaseTable(rows, Format::kTable);
   table.columns.front() = "  LOAD";
   PrintTable(out, Format::kTable, table);
   std::vector<std::string> problems = data_.history().complaints();

@@ -57,9 +57,9 @@ void Measure(const Options& options, const KeyTransport& transport) {
                       {"p99_ms", Ms(one.Latency().Percentile(99))},
                       {"put_p99_ms", Ms(one.Latency(/*reads=*/false).Percentile(99))}};
     if (lines.at(i) == "judge" && i + 1 < intervals.size()) {
-      line["to_calm"] =
-          CompareWithCalm(one, {&intervals[i - 1], &intervals[i + 1]}, BySecond(load.Stop()));
-      line["limits"] = PhaseLimits(closed);
+      line["to_calm"] = ToJson(
+          CompareWithCalm(one, {&intervals[i - 1], &intervals[i + 1]}, BySecond(load.Stop())));
+      line["limits"] = ToJson(PhaseLimits(closed));
     }
     std::cout << json::serialize(line) << '\n';
   }

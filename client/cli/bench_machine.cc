@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <format>
 #include <fstream>
 #include <thread>
 
@@ -85,10 +86,8 @@ double Median(const std::vector<double>& sorted) {
   return sorted.empty() ? 0 : sorted[sorted.size() / 2];
 }
 
-std::string Digits(const json::value& value, int digits) {
-  char text[32];
-  std::snprintf(text, sizeof text, "%.*f", digits, value.to_number<double>());
-  return text;
+std::string Digits(std::optional<double> value, int digits) {
+  return value ? std::format("{:.{}f}", *value, digits) : "-";
 }
 
 }  // namespace decree::cli

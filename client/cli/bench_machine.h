@@ -15,6 +15,6 @@ double MeasureSync(const std::string& directory);
 // the like, as it says itself. Its output goes to a file of that path. Empty: it did not say.
 json::object DaemonConfig(std::vector<std::string> command, const std::string& path);
 double Median(const std::vector<double>& sorted);  // 0 of nothing
-std::string Digits(const json::value& value, int digits = 2);
+std::string Digits(std::optional<double> value, int digits = 2);  // "-" of nothing
 
 }  // namespace decree::cli

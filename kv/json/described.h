@@ -13,6 +13,7 @@
 #include <string>
 #include <string_view>
 #include <type_traits>
+#include <variant>
 #include <vector>
 
 #include "decree/result.h"
@@ -48,7 +49,8 @@ template <template <class...> class Template, class... Arguments>
 inline constexpr bool kIs<Template<Arguments...>, Template> = true;
 
 template <class T>
-using MembersOf = boost::describe::describe_members<T, boost::describe::mod_public>;
+using MembersOf = boost::describe::describe_members<T, boost::describe::mod_public |
+                                                           boost::describe::mod_inherited>;
 
 template <class T>
 boost::json::object WriteMembers(const T& value) {
@@ -85,7 +87,8 @@ bool ReadNumber(const boost::json::value& json, T& into) {
 template <class T>
 boost::json::value ToJson(const T& value) {
   using described::kIs;
-  if constexpr (std::is_arithmetic_v<T> || std::is_same_v<T, std::string>) {
+  if constexpr (std::is_arithmetic_v<T> || std::is_same_v<T, std::string> ||
+                std::is_same_v<T, boost::json::object>) {
     return boost::json::value(value);
   } else if constexpr (std::is_same_v<T, OnOff>) {
     return value.on ? "on" : "off";
@@ -93,6 +96,8 @@ boost::json::value ToJson(const T& value) {
     return value == kPlacementShard ? boost::json::value("placement") : ToJson(value.value);
   } else if constexpr (kIs<T, std::optional> || kIs<T, Omittable>) {
     return value ? ToJson(*value) : boost::json::value();
+  } else if constexpr (kIs<T, std::variant>) {
+    return std::visit([](const auto& held) { return ToJson(held); }, value);
   } else if constexpr (kIs<T, std::vector>) {
     boost::json::array array;
     array.reserve(value.size());

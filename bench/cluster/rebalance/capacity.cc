@@ -33,89 +33,83 @@ bool HalvesDisagree(const Interval& calm, std::span<const Interval> seconds) {
   return Disagreement(MeanRate(seconds.first(half)), MeanRate(seconds.last(half))) > kMaxRateNoise;
 }
 
-double CoresOfFirst(const json::array& limits, std::size_t nodes) {
+double CoresOfFirst(const std::vector<double>& limits, std::size_t nodes) {
   double cores = 0;
-  for (std::size_t i = 0; i < nodes; ++i) cores += limits.at(i).to_number<double>();
+  for (std::size_t i = 0; i < nodes; ++i) cores += limits.at(i);
   return cores;
 }
 
-json::object CapacitySide(const Interval& interval, const CalmSample& sample) {
-  return {{"nodes", sample.node_cores.size()},
-          {"ops_per_s", interval.rate()},
-          {"from_s", interval.from_s},
-          {"to_s", interval.to_s},
-          {"node_cores_used", json::value_from(sample.node_cores)},
-          {"load_cores_used", sample.load_cores}};
+report::CapacitySide SideOf(const Interval& interval, const CalmSample& sample) {
+  return {.nodes = sample.node_cores.size(),
+          .ops_per_s = interval.rate(),
+          .from_s = interval.from_s,
+          .to_s = interval.to_s,
+          .node_cores_used = sample.node_cores,
+          .load_cores_used = sample.load_cores};
 }
 
-json::array CapacityText(const json::value& capacity, bool joined) {
+std::string SideText(const std::string& name, const report::CapacitySide& side) {
+  std::string line =
+      "  " + name + ": " + FormatCount(side.ops_per_s) + " operations/s; cores used by the nodes:";
+  for (const double cores : side.node_cores_used) line += " " + Digits(cores);
+  return line + ", by the load: " + Digits(side.load_cores_used);
+}
+
+std::vector<std::string> CapacityText(const report::Capacity& capacity, bool joined) {
   std::string head = joined ? "Throughput after the join: " : "Throughput without a join: ";
-  head += Digits(At(capacity, "ratio")) + " times that before";
-  if (!At(capacity, "ideal").is_null()) head += " (ideal: " + Digits(At(capacity, "ideal")) + ")";
-  json::array lines;
-  lines.emplace_back(head + ".");
-  for (const char* name : {"before", "after"}) {
-    const json::value& side = At(capacity, name);
-    std::string line = std::string("  ") + name + ": " + FormatCount(Number(side, "ops_per_s")) +
-                       " operations/s; cores used by the nodes:";
-    for (const json::value& cores : List(side, "node_cores_used")) line += " " + Digits(cores);
-    line += ", by the load: " + Digits(At(side, "load_cores_used"));
-    lines.emplace_back(line);
-  }
-  if (const json::value& time = At(capacity, "gain_90_s"); !time.is_null()) {
-    lines.emplace_back("  90% of the gain was reached after " + Digits(time, 0) + " s.");
+  head += Digits(capacity.ratio) + " times that before";
+  if (capacity.ideal) head += " (ideal: " + Digits(capacity.ideal) + ")";
+  std::vector<std::string> lines{head + ".", SideText("before", capacity.before),
+                                 SideText("after", capacity.after)};
+  if (capacity.gain_90_s) {
+    lines.push_back("  90% of the gain was reached after " + Digits(capacity.gain_90_s, 0) + " s.");
   } else if (joined) {
     lines.emplace_back("  There is no clear gain, so no time until 90% of it.");
   }
-  if (const json::value& time = At(capacity, "moves_end_s"); !time.is_null())
-    lines.emplace_back("  The last move or split ended after " + Digits(time, 0) + " s.");
-  if (!At(capacity, "not_judged").is_null())
-    lines.emplace_back("  This run is " + Field(capacity, "not_judged") + ".");
+  if (capacity.moves_end_s)
+    lines.push_back("  The last move or split ended after " + Digits(capacity.moves_end_s, 0) +
+                    " s.");
+  if (capacity.not_judged) lines.push_back("  This run is " + *capacity.not_judged + ".");
   return lines;
 }
 
 }  // namespace
 
-json::value CapacityJson(const Recording& run) {
-  if (!run.join_s) return nullptr;
+std::optional<report::Capacity> CapacityOf(const Recording& run) {
+  if (!run.join_s) return std::nullopt;
   const double join_s = *run.join_s;
   const auto later = std::ranges::upper_bound(run.calms, join_s, {}, &CalmSample::at_s);
-  if (later == run.calms.begin() || later == run.calms.end()) return nullptr;
+  if (later == run.calms.begin() || later == run.calms.end()) return std::nullopt;
   const auto earlier = later - 1;
   const std::vector<Interval> all = ByName(run.timeline);
   const std::vector<Interval> seconds = BySecond(run.timeline);
   const Interval& before = *std::ranges::upper_bound(all, earlier->at_s, {}, &Interval::to_s);
   const Interval& after = *std::ranges::upper_bound(all, later->at_s, {}, &Interval::to_s);
   const double ratio = Share(after.rate(), before.rate());
-  json::object capacity{{"before", CapacitySide(before, *earlier)},
-                        {"after", CapacitySide(after, *later)},
-                        {"ratio", ratio},
-                        {"ideal", nullptr},
-                        {"gain_90_s", nullptr},
-                        {"moves_end_s", nullptr}};
-  const json::value& settings = run.report.at("settings");
-  if (const json::array& limits = List(settings, "node_cpu"); !limits.empty()) {
-    capacity["ideal"] = CoresOfFirst(limits, later->node_cores.size()) /
-                        CoresOfFirst(limits, earlier->node_cores.size());
+  report::Capacity capacity{
+      .before = SideOf(before, *earlier), .after = SideOf(after, *later), .ratio = ratio};
+  if (const std::vector<double>& limits = run.report.settings.node_cpu; !limits.empty()) {
+    capacity.ideal = CoresOfFirst(limits, later->node_cores.size()) /
+                     CoresOfFirst(limits, earlier->node_cores.size());
   }
   const bool joined = later->node_cores.size() > earlier->node_cores.size();
   const auto gained_s = TimeOfRate(SecondsWithin(seconds, join_s, after.to_s),
                                    before.rate() + 0.9 * (after.rate() - before.rate()));
   // At the latest, the interval after the join has reached it as a whole.
   if (joined && ratio >= kMinTimedGain)
-    capacity["gain_90_s"] = std::min(gained_s.value_or(after.from_s), after.from_s) - join_s;
+    capacity.gain_90_s = std::min(gained_s.value_or(after.from_s), after.from_s) - join_s;
   double end_s = join_s;
-  for (const json::value& move : run.moved) {
-    if (Number(move, "to_s") < after.to_s) end_s = std::max(end_s, Number(move, "to_s"));
+  for (const report::MoveSpan& move : run.moved) {
+    if (move.to_s < after.to_s) end_s = std::max(end_s, move.to_s);
   }
-  if (end_s > join_s) capacity["moves_end_s"] = end_s - join_s;
-  if (At(settings, "closed_loop") != true) {
-    capacity["not_judged"] = "at a fixed rate, which does not show the capacity";
+  if (end_s > join_s) capacity.moves_end_s = end_s - join_s;
+  if (!run.report.settings.closed_loop) {
+    capacity.not_judged = "at a fixed rate, which does not show the capacity";
   } else if (!earlier->steady || !later->steady || HalvesDisagree(before, seconds) ||
              HalvesDisagree(after, seconds)) {
-    capacity["not_judged"] = "too noisy to judge: the rate was not steady; raise --phase-seconds";
+    capacity.not_judged = "too noisy to judge: the rate was not steady; raise --phase-seconds";
   }
-  capacity.emplace("text", CapacityText(capacity, joined));
+  capacity.text = CapacityText(capacity, joined);
   return capacity;
 }
 

@@ -5,7 +5,7 @@
 
 namespace decree::cli {
 
-// The report's `capacity`, with its sentences in `text`. Null unless both intervals were measured.
-json::value CapacityJson(const Recording& run);
+// Empty unless both intervals were measured.
+std::optional<report::Capacity> CapacityOf(const Recording& run);
 
 }  // namespace decree::cli

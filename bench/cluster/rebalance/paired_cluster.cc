@@ -1,7 +1,6 @@
 #include "bench/cluster/rebalance/paired_cluster.h"
 
 #include "bench/cluster/kernel_counts.h"
-#include "bench/cluster/rebalance/placement.h"
 #include "bench/cluster/rebalance/replica_digests.h"
 #include "bench/cluster/rebalance/settling.h"
 
@@ -10,9 +9,8 @@ namespace decree::cli {
 PairedCluster::PairedCluster(Context& context, const RebalanceArgs& args, const CpuGroups* cpu,
                              std::size_t first_group)
     : cluster_(context, args, kRunTimeout, cpu, first_group), recorder_(args, cluster_, run_) {
-  run_.report = cluster_.Header("rebalance");
-  run_.report["settings"] = SettingsJson(args, cluster_.SaySize());
-  run_.report["filling"] = FillingJson({}, {}, {});
+  run_.report = {cluster_.Header("rebalance")};
+  run_.report.settings = SettingsOf(args, cluster_.SaySize());
 }
 
 void PairedCluster::Prepare() {
@@ -24,7 +22,7 @@ void PairedCluster::Prepare() {
 }
 
 void PairedCluster::StartLoad() {
-  run_.report["cluster_settings"] = cluster_.Settings().json;
+  run_.report.cluster_settings = cluster_.Settings().json.as_object();
   cluster_.LimitCpu(true);
   recorder_.Start(0);
 }
@@ -46,7 +44,7 @@ void PairedCluster::Verify() {
   cluster_.LimitCpu(false);
   PauseBalancer();
   recorder_.Finish();
-  run_.report["digests"] = DigestsJson(digests_before_, CompareReplicas(cluster_, run_));
+  run_.report.digests = DigestsOf(digests_before_, CompareReplicas(cluster_, run_));
 }
 
 void PairedCluster::Close() {

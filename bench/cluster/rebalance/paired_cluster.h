@@ -36,7 +36,7 @@ class PairedCluster {
   BenchCluster cluster_;
   Recording run_;
   Recorder recorder_;
-  json::object digests_before_;
+  report::ShardDigests digests_before_;
   std::vector<WindowMark> marks_;
   bool measured_ = false;
 };

@@ -91,7 +91,8 @@ class SideBySideRun {
 
 }  // namespace
 
-BenchResult RunPairedJoin(Context& context, const RebalanceArgs& args, const CpuGroups& cpu) {
+BenchResult<report::Rebalance> RunPairedJoin(Context& context, const RebalanceArgs& args,
+                                             const CpuGroups& cpu) {
   RebalanceArgs constant = args;
   constant.grow = 0;
   constant.node_cpu.resize(args.nodes);
@@ -103,8 +104,8 @@ BenchResult RunPairedJoin(Context& context, const RebalanceArgs& args, const Cpu
   growing.Close();
   control.Close();
   if (control.measured())
-    run.report["paired"] = PairedJoinJson(growing.Windows(), control.Windows());
-  BenchResult result{RebalanceReport(run, RebalanceReport(control.run(), nullptr)), run.problems};
+    run.report.paired = ComparePairedJoin(growing.Windows(), control.Windows());
+  BenchResult<report::Rebalance> result{RebalanceReport(run, &control.run()), run.problems};
   for (const std::string& problem : control.run().problems)
     result.problems.push_back("control cluster: " + problem);
   return result;

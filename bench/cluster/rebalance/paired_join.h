@@ -7,6 +7,7 @@
 namespace decree::cli {
 
 // `cpu` has the groups of `args.node_cpu`, and then those of the control cluster.
-BenchResult RunPairedJoin(Context& context, const RebalanceArgs& args, const CpuGroups& cpu);
+BenchResult<report::Rebalance> RunPairedJoin(Context& context, const RebalanceArgs& args,
+                                             const CpuGroups& cpu);
 
 }  // namespace decree::cli

@@ -72,16 +72,17 @@ class AlternatingRun {
 
 }  // namespace
 
-BenchResult RunPairedMoves(Context& context, const RebalanceArgs& args, const CpuGroups* cpu) {
+BenchResult<report::Rebalance> RunPairedMoves(Context& context, const RebalanceArgs& args,
+                                              const CpuGroups* cpu) {
   PairedCluster subject(context, args, cpu);
   Recording& run = subject.run();
   run.Attempt([&] { AlternatingRun(args, subject).Run(); });
   subject.Close();
-  if (subject.measured()) run.report["paired"] = PairedMovesJson(subject.Windows());
-  const auto done = [](const json::value& move) { return At(move, "done") == true; };
-  if (subject.measured() && args.moves > 0 && std::ranges::none_of(run.moved, done))
+  if (subject.measured()) run.report.paired = ComparePairedMoves(subject.Windows());
+  if (subject.measured() && args.moves > 0 &&
+      std::ranges::none_of(run.moved, &report::MoveSpan::done))
     run.problems.emplace_back("every move was rolled back");
-  return {RebalanceReport(run, nullptr), run.problems};
+  return {RebalanceReport(run), run.problems};
 }
 
 }  // namespace decree::cli

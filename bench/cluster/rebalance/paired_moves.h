@@ -6,6 +6,7 @@
 
 namespace decree::cli {
 
-BenchResult RunPairedMoves(Context& context, const RebalanceArgs& args, const CpuGroups* cpu);
+BenchResult<report::Rebalance> RunPairedMoves(Context& context, const RebalanceArgs& args,
+                                              const CpuGroups* cpu);
 
 }  // namespace decree::cli

@@ -18,16 +18,16 @@ constexpr double kBetweenClustersDeviation = 0.03;
 
 // The bytes of a move are spread over its time. Its clock is the cluster's, so it may seem to reach
 // into a calm window.
-void AddMovedBytes(const json::value& move, std::vector<PairedWindow>& windows) {
+void AddMovedBytes(const report::MoveSpan& move, std::vector<PairedWindow>& windows) {
   const auto overlap_s = [&](const PairedWindow& window) {
     if (window.kind == "calm") return 0.0;
-    return std::max(0.0, std::min(Number(move, "to_s"), window.from_s + window.seconds) -
-                             std::max(Number(move, "from_s"), window.from_s));
+    return std::max(0.0, std::min(move.to_s, window.from_s + window.seconds) -
+                             std::max(move.from_s, window.from_s));
   };
   double total_s = 0;
   for (const PairedWindow& window : windows) total_s += overlap_s(window);
   for (PairedWindow& window : windows)
-    window.bytes_moved += Number(move, "bytes_done") * Share(overlap_s(window), total_s);
+    window.bytes_moved += static_cast<double>(move.bytes_done) * Share(overlap_s(window), total_s);
 }
 
 // A window that is stalled from start to end must lower a ratio, but keep its logarithm finite.
@@ -37,20 +37,21 @@ double PositiveP99(const PairedWindow& window) {
   return window.p99_ms > 0 ? window.p99_ms : 1000 * window.seconds;
 }
 
-json::object EstimateJson(const Estimate& estimate, const char* name = "ratio") {
-  return {{name, estimate.value}, {"low", estimate.low}, {"high", estimate.high}};
+report::RatioEstimate AsRatio(const Estimate& estimate) {
+  return {.ratio = estimate.value, .low = estimate.low, .high = estimate.high};
 }
 
-json::array WindowsJson(const std::vector<PairedWindow>& windows) {
-  json::array records;
+std::vector<report::Window> ReportedWindows(const std::vector<PairedWindow>& windows) {
+  std::vector<report::Window> records;
+  records.reserve(windows.size());
   for (const PairedWindow& window : windows) {
-    records.push_back({{"kind", window.kind},
-                       {"from_s", window.from_s},
-                       {"seconds", window.seconds},
-                       {"ops_per_s", window.ops / window.seconds},
-                       {"p99_ms", window.p99_ms},
-                       {"bytes_moved", window.bytes_moved},
-                       {"node_cpu_s", window.node_cpu_s}});
+    records.push_back({.kind = window.kind,
+                       .from_s = window.from_s,
+                       .seconds = window.seconds,
+                       .ops_per_s = window.ops / window.seconds,
+                       .p99_ms = window.p99_ms,
+                       .bytes_moved = window.bytes_moved,
+                       .node_cpu_s = window.node_cpu_s});
   }
   return records;
 }
@@ -65,8 +66,8 @@ double MovedPerSecond(const std::vector<PairedWindow>& windows, const std::strin
   return Share(bytes, seconds);
 }
 
-std::string IntervalText(const json::value& ratio) {
-  return " (95% interval: " + Digits(At(ratio, "low")) + " to " + Digits(At(ratio, "high")) + ").";
+std::string IntervalText(const report::RatioEstimate& ratio) {
+  return " (95% interval: " + Digits(ratio.low) + " to " + Digits(ratio.high) + ").";
 }
 
 }  // namespace
@@ -83,11 +84,11 @@ std::vector<PairedWindow> WindowsOf(const Recording& run, const std::vector<Wind
                        .p99_ms = Ms(interval.Latency().Percentile(99)),
                        .node_cpu_s = marks[i].node_cpu_s - begin.node_cpu_s});
   }
-  for (const json::value& move : run.moved) AddMovedBytes(move, windows);
+  for (const report::MoveSpan& move : run.moved) AddMovedBytes(move, windows);
   return windows;
 }
 
-json::object PairedMovesJson(const std::vector<PairedWindow>& windows) {
+report::Paired ComparePairedMoves(const std::vector<PairedWindow>& windows) {
   DECREE_CHECK(windows.size() % 2 == 1);
   std::vector<Quotient> throughput, p99, cpu_ns;
   for (std::size_t i = 1; i < windows.size(); i += 2) {
@@ -102,17 +103,19 @@ json::object PairedMovesJson(const std::vector<PairedWindow>& windows) {
     const double extra_s = moving.node_cpu_s - moving.ops * calm_s_per_op;
     if (moving.bytes_moved > 0) cpu_ns.push_back({extra_s * 1e9, moving.bytes_moved});
   }
-  json::object paired{{"throughput", EstimateJson(EstimateRatio(throughput, kMaxBatches))},
-                      {"p99", EstimateJson(EstimateRatio(p99, kMaxBatches))},
-                      {"bytes_per_s", MovedPerSecond(windows, "moves")}};
-  if (cpu_ns.size() >= 2)
-    paired["cpu_ns_per_byte"] = EstimateJson(EstimateMean(cpu_ns, kMaxBatches), "mean");
-  paired["windows"] = WindowsJson(windows);
+  report::Paired paired{.throughput = AsRatio(EstimateRatio(throughput, kMaxBatches)),
+                        .p99 = AsRatio(EstimateRatio(p99, kMaxBatches)),
+                        .bytes_per_s = MovedPerSecond(windows, "moves"),
+                        .windows = ReportedWindows(windows)};
+  if (cpu_ns.size() >= 2) {
+    const auto [mean, low, high] = EstimateMean(cpu_ns, kMaxBatches);
+    paired.cpu_ns_per_byte = report::MeanEstimate{mean, low, high};
+  }
   return paired;
 }
 
-json::object PairedJoinJson(const std::vector<PairedWindow>& growing,
-                            const std::vector<PairedWindow>& control) {
+report::Paired ComparePairedJoin(const std::vector<PairedWindow>& growing,
+                                 const std::vector<PairedWindow>& control) {
   DECREE_CHECK(growing.size() == control.size());
   std::vector<Quotient> throughput, p99, capacity;
   for (std::size_t i = 0; i < growing.size(); ++i) {
@@ -125,31 +128,29 @@ json::object PairedJoinJson(const std::vector<PairedWindow>& growing,
     p99.push_back({PositiveP99(window), PositiveP99(control[i])});
   }
   const auto ratio = [](const std::vector<Quotient>& samples) {
-    return EstimateJson(EstimateRatio(samples, kJoinBatches, kBetweenClustersDeviation));
+    return AsRatio(EstimateRatio(samples, kJoinBatches, kBetweenClustersDeviation));
   };
-  return {{"capacity", ratio(capacity)},
-          {"throughput", ratio(throughput)},
-          {"p99", ratio(p99)},
-          {"bytes_per_s", MovedPerSecond(growing, "add_node")},
-          {"windows", WindowsJson(growing)},
-          {"control_windows", WindowsJson(control)}};
+  return {.capacity = ratio(capacity),
+          .throughput = ratio(throughput),
+          .p99 = ratio(p99),
+          .bytes_per_s = MovedPerSecond(growing, "add_node"),
+          .windows = ReportedWindows(growing),
+          .control_windows = ReportedWindows(control)};
 }
 
-std::string PairedHeadline(const json::value& report) {
-  const json::value& paired = At(report, "paired");
-  const json::value& settings = At(report, "settings");
-  if (const json::value& capacity = At(paired, "capacity"); !capacity.is_null()) {
-    return (Number(settings, "grow") > 0 ? "After the join, " : "Without a join, ") +
-           FormatCount(Number(settings, "nodes") + Number(settings, "grow")) + " nodes had " +
-           Digits(At(capacity, "ratio")) + " times the throughput of " + Field(settings, "nodes") +
-           IntervalText(capacity);
+std::string PairedHeadline(const report::Paired& paired,
+                           const report::RebalanceSettings& settings) {
+  if (paired.capacity) {
+    return (settings.grow > 0 ? "After the join, " : "Without a join, ") +
+           std::to_string(settings.nodes + settings.grow) + " nodes had " +
+           Digits(paired.capacity->ratio) + " times the throughput of " +
+           std::to_string(settings.nodes) + IntervalText(*paired.capacity);
   }
-  const json::value& throughput = At(paired, "throughput");
-  const std::string moved = FormatBytes(Number(paired, "bytes_per_s"));
-  return (Number(settings, "moves") > 0
-              ? "While shards moved at " + moved + "/s, the saturated cluster had "
-              : "With no moves, every other window had ") +
-         Digits(At(throughput, "ratio")) + " times the calm throughput" + IntervalText(throughput);
+  const std::string moved = FormatBytes(paired.bytes_per_s);
+  return (settings.moves > 0 ? "While shards moved at " + moved + "/s, the saturated cluster had "
+                             : "With no moves, every other window had ") +
+         Digits(paired.throughput.ratio) + " times the calm throughput" +
+         IntervalText(paired.throughput);
 }
 
 }  // namespace decree::cli

@@ -28,12 +28,12 @@ struct PairedWindow {
 std::vector<PairedWindow> WindowsOf(const Recording& run, const std::vector<WindowMark>& marks);
 
 // The kinds `calm` and `moves` alternate, with `calm` at both ends and at least two of `moves`.
-json::object PairedMovesJson(const std::vector<PairedWindow>& windows);
+report::Paired ComparePairedMoves(const std::vector<PairedWindow>& windows);
 // The windows of two clusters at the same times, with at least two each of `add_node` and `after`.
-json::object PairedJoinJson(const std::vector<PairedWindow>& growing,
-                            const std::vector<PairedWindow>& control);
+report::Paired ComparePairedJoin(const std::vector<PairedWindow>& growing,
+                                 const std::vector<PairedWindow>& control);
 
-// The result of a report that has `paired` and `settings`, in one sentence.
-std::string PairedHeadline(const json::value& report);
+// The result in one sentence.
+std::string PairedHeadline(const report::Paired& paired, const report::RebalanceSettings& settings);
 
 }  // namespace decree::cli

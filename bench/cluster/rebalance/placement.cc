@@ -47,28 +47,26 @@ double LeastBytes(std::vector<double> sizes, const std::vector<std::uint64_t>& c
   return bytes;
 }
 
-json::object FillingJson(const std::vector<Spread>& spreads, const json::array& moved,
-                         const admin::Shards& listed, std::size_t newcomers) {
-  json::object filling{{"replicas", json::array()}};
+report::Filling JudgeFilling(const std::vector<Spread>& spreads,
+                             const std::vector<report::MoveSpan>& moved,
+                             const admin::Shards& listed, std::size_t newcomers) {
+  report::Filling filling;
   std::vector<std::uint64_t> fewest;
   for (const Spread& spread : spreads) {
-    filling["replicas"].as_array().emplace_back(spread.ToString());
-    filling.insert_or_assign("furthest_from_mean",
-                             std::max(spread.furthest, Number(filling, "furthest_from_mean")));
+    filling.replicas.push_back(spread.ToString());
+    filling.furthest_from_mean = std::max(spread.furthest, filling.furthest_from_mean.value_or(0));
     const std::size_t nodes = spread.replicas.size();
     for (std::size_t i = nodes - std::min(newcomers, nodes); i < nodes; ++i)
       fewest.push_back(FewestMoves(spread, spread.replicas[i].first));
   }
-  std::map<std::string, double> smallest_move;  // by shard
-  std::uint64_t moves = 0;
-  double bytes = 0;
-  for (const json::value& move : moved) {
-    if (At(move, "phase") != "add_node" || At(move, "kind") == "split") continue;
-    const double size = Number(move, "bytes_done");
-    bytes += size;
-    if (At(move, "done") == false) continue;
-    ++moves;
-    double& smallest = smallest_move.emplace(Field(move, "shard"), size).first->second;
+  std::map<ShardId, double> smallest_move;
+  for (const report::MoveSpan& move : moved) {
+    if (move.phase != "add_node" || move.kind == "split") continue;
+    const auto size = static_cast<double>(move.bytes_done);
+    filling.bytes += size;
+    if (!move.done) continue;
+    ++filling.moves;
+    double& smallest = smallest_move.emplace(move.shard, size).first->second;
     smallest = std::min(smallest, size);
   }
   // A move counts the bytes of files, and a shard those of rows. The shards that have moved give
@@ -76,7 +74,7 @@ json::object FillingJson(const std::vector<Spread>& spreads, const json::array& 
   std::vector<double> sizes, unmoved;
   double rows = 0;
   for (const admin::Shard& shard : listed.shards) {
-    const auto found = smallest_move.find(CellText(shard.id));
+    const auto found = smallest_move.find(shard.id);
     if (found == smallest_move.end()) {
       unmoved.push_back(static_cast<double>(shard.bytes));
     } else {
@@ -86,12 +84,9 @@ json::object FillingJson(const std::vector<Spread>& spreads, const json::array& 
   }
   const double factor = Share(std::reduce(sizes.begin(), sizes.end()), rows);
   for (const double size : unmoved) sizes.push_back(size * factor);
-  const double least = LeastBytes(sizes, fewest);
-  filling.insert({{"moves", moves},
-                  {"fewest_moves", std::reduce(fewest.begin(), fewest.end())},
-                  {"bytes", bytes},
-                  {"least_bytes", least}});
-  if (least > 0) filling["bytes_of_least"] = bytes / least;
+  filling.fewest_moves = std::reduce(fewest.begin(), fewest.end());
+  filling.least_bytes = LeastBytes(sizes, fewest);
+  if (filling.least_bytes > 0) filling.bytes_of_least = filling.bytes / filling.least_bytes;
   return filling;
 }
 

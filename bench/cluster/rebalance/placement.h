@@ -3,6 +3,7 @@
 
 #include <vector>
 
+#include "bench/cluster/results/rebalance_report.h"
 #include "bench/demo/demo_moves.h"
 #include "decree/result.h"
 
@@ -18,7 +19,8 @@ std::uint64_t FewestMoves(const Spread& spread, std::uint32_t newcomer);
 double LeastBytes(std::vector<double> sizes, const std::vector<std::uint64_t>& counts);
 // Compares the moves of the phase add_node with that minimum. `spreads` has one entry after each
 // join, whose `newcomers` are the last nodes in it.
-json::object FillingJson(const std::vector<Spread>& spreads, const json::array& moved,
-                         const admin::Shards& listed, std::size_t newcomers = 1);
+report::Filling JudgeFilling(const std::vector<Spread>& spreads,
+                             const std::vector<report::MoveSpan>& moved,
+                             const admin::Shards& listed, std::size_t newcomers);
 
 }  // namespace decree::cli

@@ -30,11 +30,11 @@ void Recorder::Close() {
   const VersionJudge& history = data_.history();
   std::ranges::copy(history.complaints(), std::back_inserter(complaints_));
   if (history.violations() > 0) run_.problems.emplace_back("the history is not linearizable");
-  run_.report["complaints"] = json::value_from(complaints_);
-  run_.report["history"] = {{"operations", history.judged()},
-                            {"violations", history.violations()},
-                            {"writes_of_unknown_fate", history.unresolved()},
-                            {"linearizable", history.violations() == 0}};
+  run_.report.complaints = complaints_;
+  run_.report.history = report::History{.operations = history.judged(),
+                                        .violations = history.violations(),
+                                        .writes_of_unknown_fate = history.unresolved(),
+                                        .linearizable = history.violations() == 0};
 }
 
 void Recorder::Fill() {
@@ -78,8 +78,8 @@ void Recorder::Start(double rate) {
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   began_ms_ = std::chrono::duration<double, std::milli>(now).count();
   load_.emplace(requests, options, interval_).Start();
-  run_.report["began_ms"] = began_ms_;
-  run_.report["offered_ops_per_s"] = options.rate;
+  run_.report.began_ms = began_ms_;
+  run_.report.offered_ops_per_s = options.rate;
 }
 
 double Recorder::MeasureRate(double seconds) {
@@ -100,7 +100,7 @@ void Recorder::EndInterval() {
   NoteMoves(false);
   const admin::Nodes nodes = PollNodes();
   if (interval_ == "calm" || interval_ == "balance" || interval_ == "settle") return;
-  run_.disks.push_back({{"phase", interval_}, {"disks", DisksJson(nodes, cluster_.Shards())}});
+  run_.disks.push_back({interval_, DiskLoads(nodes, cluster_.Shards())});
 }
 
 admin::Nodes Recorder::PollNodes() {
@@ -109,9 +109,9 @@ admin::Nodes Recorder::PollNodes() {
     const std::string& state = node.state;
     const std::string before = std::exchange(node_states_[node.id], state);
     if (before != state && (load_ || state == "draining")) {
-      run_.events.push_back({{"at_s", load_ ? Now() : 0},
-                             {"node", node.id},
-                             {"state", load_ && before.empty() ? "joined" : state}});
+      run_.events.push_back({.at_s = load_ ? Now() : 0,
+                             .node = node.id,
+                             .state = load_ && before.empty() ? "joined" : state});
     }
   }
   if (const auto addresses = HttpAddresses(nodes); http_ && !addresses.empty())
@@ -130,9 +130,9 @@ std::vector<ShardId> Recorder::NoteMoves(bool also_running, const std::string& q
   for (const admin::Move& move : listed.moves) {
     if (!move.ended()) running.push_back(move.shard);
     if (!(move.ended() || also_running) || !noted_moves_.insert(move.id).second || !load_) continue;
-    json::object& span = run_.moved.emplace_back(MoveSpanJson(move, began_ms_)).as_object();
-    span.insert({{"phase", interval_}, {"running", !move.ended()}});
-    if (!move.ended()) span["to_s"] = Now();
+    report::MoveSpan& span = run_.moved.emplace_back(SpanOf(move, began_ms_));
+    span.phase = interval_;
+    if (span.running) span.to_s = Now();
   }
   return running;
 }

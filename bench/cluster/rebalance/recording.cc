@@ -23,89 +23,84 @@ bool IsJudged(const Interval& one) {
 
 // The phase of a move, and when it began. A drain counts from its request, because a stall may hold
 // up the moves too.
-std::pair<std::string, double> CauseOfMove(const json::value& move, const json::array& events) {
-  const double from_s = Number(move, "from_s");
-  if (At(move, "kind") == "split") return {"split", from_s};
+std::pair<std::string, double> CauseOfMove(const report::MoveSpan& move,
+                                           const std::vector<report::NodeEvent>& events) {
+  if (move.kind == "split") return {"split", move.from_s};
   std::optional<double> drain_s;
   bool joined = false;
-  for (const json::value& event : events) {
+  for (const auto& [at_s, node, state] : events) {
     // Events are polled, so a short move may end before its cause is seen.
-    if (Number(event, "at_s") > Number(move, "to_s") + 1) break;
-    const std::string state = Field(event, "state");
-    joined |= At(event, "node") == At(move, "to") && state == "joined";
-    if (At(event, "node") != At(move, "from")) continue;
+    if (at_s > move.to_s + 1) break;
+    joined |= node == move.to && state == "joined";
+    if (node != move.from) continue;
     if (state == "up") drain_s.reset();
-    if (!drain_s && (state == "draining" || state == "drained")) drain_s = Number(event, "at_s");
+    if (!drain_s && (state == "draining" || state == "drained")) drain_s = at_s;
   }
-  if (drain_s) return {"drain", std::min(from_s, *drain_s)};
-  return {joined ? "add_node" : "moves", from_s};
+  if (drain_s) return {"drain", std::min(move.from_s, *drain_s)};
+  return {joined ? "add_node" : "moves", move.from_s};
 }
 
 // Of the ended moves of one phase, or of all.
-json::object MovesJson(const json::array& moved, const std::string& phase) {
+report::MoveTotals TotalsOf(const std::vector<report::MoveSpan>& moved, const std::string& phase) {
   std::vector<double> times, durations, pauses;
   std::uint64_t rolled_back = 0;
   double bytes = 0, wasted = 0;
-  for (const json::value& move : moved) {
-    if ((!phase.empty() && Field(move, "phase") != phase) || At(move, "running") == true) continue;
-    if (At(move, "done") == false) {
+  for (const report::MoveSpan& move : moved) {
+    if ((!phase.empty() && move.phase != phase) || move.running) continue;
+    if (!move.done) {
       ++rolled_back;
-      wasted += Number(move, "bytes_done");
+      wasted += static_cast<double>(move.bytes_done);
       continue;
     }
-    bytes += Number(move, "bytes");
-    times.insert(times.end(), {Number(move, "from_s"), Number(move, "to_s")});
-    durations.push_back(Number(move, "to_s") - Number(move, "from_s"));
-    if (At(move, "switch_pause_ms").is_number()) pauses.push_back(Number(move, "switch_pause_ms"));
+    bytes += static_cast<double>(move.bytes);
+    times.insert(times.end(), {move.from_s, move.to_s});
+    durations.push_back(move.to_s - move.from_s);
+    if (move.switch_pause_ms) pauses.push_back(*move.switch_pause_ms);
   }
   for (std::vector<double>* figures : {&times, &durations, &pauses}) std::ranges::sort(*figures);
   // A move that no write met reports 0, which would hide the pauses of the others.
   const std::vector<double> waits(std::ranges::upper_bound(pauses, 0.0), pauses.end());
   const double seconds = times.empty() ? 0 : times.back() - times.front();
-  return {{"done", durations.size()},
-          {"rolled_back", rolled_back},
-          {"bytes", bytes},
-          {"mib", bytes / (1 << 20)},
-          {"bytes_wasted", wasted},
-          {"seconds", seconds},
-          {"bytes_per_s", Share(bytes, seconds)},
-          {"move_median_s", Median(durations)},
-          {"switch_pauses", pauses.size()},
-          {"switch_pauses_waited", waits.size()},
-          {"switch_pause_median_ms", Median(pauses)},
-          {"switch_pause_waited_median_ms", Median(waits)},
-          {"switch_pause_max_ms", pauses.empty() ? 0 : pauses.back()}};
+  return {.done = durations.size(),
+          .rolled_back = rolled_back,
+          .bytes = bytes,
+          .mib = bytes / (1 << 20),
+          .bytes_wasted = wasted,
+          .seconds = seconds,
+          .bytes_per_s = Share(bytes, seconds),
+          .move_median_s = Median(durations),
+          .switch_pauses = pauses.size(),
+          .switch_pauses_waited = waits.size(),
+          .switch_pause_median_ms = Median(pauses),
+          .switch_pause_waited_median_ms = Median(waits),
+          .switch_pause_max_ms = pauses.empty() ? 0 : pauses.back()};
 }
 
-// Empty if the calm intervals agree on the figure.
-std::string NoiseText(const json::value& cost, const std::string& figure) {
-  const json::value noise = Lookup(cost, "/noise/" + figure);
-  if (noise.is_null()) return {};
+std::string NoiseText(double noise) {
   return "too noisy to judge: the calm intervals differ " + Digits(noise) + " times";
 }
 
-std::string CostText(const std::string& phase, const json::value& cost) {
+std::string CostText(const std::string& phase, const report::Cost& cost) {
   std::string text = phase + ": ";
-  text += At(cost, "p99").is_null()
-              ? Field(cost, "not_judged")
-              : "throughput " + Digits(At(cost, "throughput")) + ", p99 " + Digits(At(cost, "p99"));
-  const json::value& worst = At(cost, "worst_second");
-  if (!worst.is_null()) text += ", worst second " + Digits(worst);
-  for (const char* figure : {"throughput", "p99"}) {
-    if (const std::string noise = NoiseText(cost, figure); !noise.empty())
-      text.append("\n    its ").append(figure).append(" is ").append(noise);
+  text += cost.not_judged.value_or("throughput " + Digits(cost.throughput) + ", p99 " +
+                                   Digits(cost.p99));
+  if (cost.worst_second) text += ", worst second " + Digits(cost.worst_second);
+  for (const CostFigure& figure : {kThroughputCost, kP99Cost}) {
+    if (const std::optional<double> noise = figure.NoiseIn(cost))
+      text.append("\n    its ").append(figure.name).append(" is ").append(NoiseText(*noise));
   }
   return text;
 }
 
-json::array IntervalsJson(const Recording& run, const std::vector<Interval>& seconds) {
+using ReportedPhases = std::vector<report::Phase>;
+
+ReportedPhases JudgeIntervals(const Recording& run, const std::vector<Interval>& seconds) {
   const std::vector<Interval> all = ByName(run.timeline);
-  json::array records;
-  const bool limited = !Lookup(run.report, "/settings/node_cpu/0").is_null();
-  const bool paired = Lookup(run.report, "/settings/paired") == true;
+  ReportedPhases records;
+  const bool limited = !run.report.settings.node_cpu.empty();
   for (auto one = all.begin(); one != all.end(); ++one) {
-    json::object& record = records.emplace_back(IntervalJson(*one)).as_object();
-    if (!IsJudged(*one) || paired) continue;
+    report::Phase& record = records.emplace_back(TrafficOf(*one));
+    if (!IsJudged(*one) || run.report.settings.paired) continue;
     std::vector<const Interval*> calm;
     const auto usable = [](const Interval& side) { return IsCalm(side) && side.seconds() >= 1; };
     const auto before = std::find_if(std::reverse_iterator(one), all.rend(), usable);
@@ -115,50 +110,46 @@ json::array IntervalsJson(const Recording& run, const std::vector<Interval>& sec
     // With CPU limits, the sides of a join or drain differ by design. That with fewer nodes counts.
     if (limited && calm.size() == 2 && one->name == "add_node") calm.pop_back();
     if (limited && calm.size() == 2 && one->name == "drain") calm = {calm.back()};
-    json::object cost = CompareWithCalm(*one, calm, seconds);
-    const json::object moves = MovesJson(run.moved, one->name);
-    if (moves.at("done") != 0) cost["pause_ms"] = moves.at("switch_pause_waited_median_ms");
-    record.insert({{"to_calm", cost}, {"cost_text", CostText(one->name, cost)}});
+    report::Cost cost = CompareWithCalm(*one, calm, seconds);
+    const report::MoveTotals moves = TotalsOf(run.moved, one->name);
+    if (moves.done > 0) cost.pause_ms = moves.switch_pause_waited_median_ms;
+    record.to_calm = cost;
+    record.cost_text = CostText(one->name, cost);
   }
   return records;
 }
 
 // Compares phases with the one of `bases` that is named `base`, or else has their own name.
-json::object AddRatios(json::array& phases, const char* field, const json::array& bases,
-                       const char* base) {
-  json::object all;
-  for (const char* name : {"moves", "add_node", "drain", "after"}) {
-    json::object& ratios = all[name].emplace_object();
-    const auto name_of = [](const json::value& phase) { return Field(phase, "phase"); };
-    const auto phase = std::ranges::find(phases, name, name_of);
-    const auto other = std::ranges::find(bases, base != nullptr ? base : name, name_of);
-    if (phase == phases.end() || other == bases.end() || At(*other, "ops") == 0) continue;
-    const auto ratio = [&](const char* figure) {
-      return Share(Lookup(*phase, figure).to_number<double>(),
-                   Lookup(*other, figure).to_number<double>());
-    };
-    ratios = {{"throughput", ratio("/ops_per_s")},
-              {"p50", ratio("/all/p50_ms")},
-              {"p99", ratio("/all/p99_ms")}};
-    phase->as_object()[field] = ratios;
-  }
-  return all;
+report::PhaseRatios AddRatios(ReportedPhases& phases,
+                              Omittable<report::Ratios> report::Phase::* field,
+                              const ReportedPhases& bases, const char* base) {
+  const auto compare = [&](const char* name) -> report::Ratios {
+    const auto phase = std::ranges::find(phases, name, &report::Phase::phase);
+    const auto other =
+        std::ranges::find(bases, base != nullptr ? base : name, &report::Phase::phase);
+    if (phase == phases.end() || other == bases.end() || other->ops == 0) return {};
+    const report::Ratios ratios{.throughput = Share(phase->ops_per_s, other->ops_per_s),
+                                .p50 = Share(phase->all.p50_ms, other->all.p50_ms),
+                                .p99 = Share(phase->all.p99_ms, other->all.p99_ms)};
+    (*phase).*field = ratios;
+    return ratios;
+  };
+  return {compare("moves"), compare("add_node"), compare("drain"), compare("after")};
 }
 
-std::string Headline(const json::value& report) {
-  if (!At(report, "paired").is_null()) return PairedHeadline(report);
-  const std::string figure = Lookup(report, "/settings/closed_loop") == true ? "throughput" : "p99";
-  const json::value worst = WorstPhase(report, figure);
+std::string Headline(const report::RebalanceRun& run) {
+  if (run.paired) return PairedHeadline(*run.paired, run.settings);
+  const CostFigure& figure = run.settings.closed_loop ? kThroughputCost : kP99Cost;
+  const std::optional<PhaseCost> worst = WorstPhase(run, figure);
   std::string skipped;
-  for (const json::value& phase : List(report, "intervals")) {
-    if (!Lookup(phase, "/to_calm/not_judged").is_null())
-      skipped += (skipped.empty() ? " Not judged: " : ", ") + Field(phase, "phase");
+  for (const report::Phase& phase : run.intervals) {
+    if (phase.to_calm && phase.to_calm->not_judged)
+      skipped += (skipped.empty() ? " Not judged: " : ", ") + phase.phase;
   }
-  if (worst.is_null()) return skipped.empty() ? "Nothing moved." : "No phase could be judged.";
-  if (const std::string noise = NoiseText(At(worst, "to_calm"), figure); !noise.empty())
-    skipped.insert(0, " This figure is " + noise + ".");
-  return "Worst phase: " + Field(worst, "phase") + ", with " +
-         Digits(Lookup(worst, "/to_calm/" + figure)) + " times the calm " + figure + "." + skipped;
+  if (!worst) return skipped.empty() ? "Nothing moved." : "No phase could be judged.";
+  if (worst->noise) skipped.insert(0, " This figure is " + NoiseText(*worst->noise) + ".");
+  return "Worst phase: " + worst->phase + ", with " + Digits(worst->value) + " times the calm " +
+         figure.name + "." + skipped;
 }
 
 }  // namespace
@@ -172,12 +163,11 @@ void Recording::Attempt(const std::function<void()>& step) {
 }
 
 void LabelObservedPhases(Recording& run) {
-  for (json::value& move : run.moved) {
+  for (report::MoveSpan& move : run.moved) {
     const auto [cause, from_s] = CauseOfMove(move, run.events);
-    move.as_object()["phase"] = cause;
-    const double to_s = Number(move, "to_s");
+    move.phase = cause;
     for (Interval& one : run.timeline) {
-      if (one.to_s > from_s && one.from_s < to_s && (!IsJudged(one) || one.name == "moves"))
+      if (one.to_s > from_s && one.from_s < move.to_s && (!IsJudged(one) || one.name == "moves"))
         one.name = cause;
     }
   }
@@ -192,44 +182,43 @@ void LabelObservedPhases(Recording& run) {
   }
 }
 
-json::object RebalanceReport(const Recording& run, const json::value& control) {
+report::Rebalance RebalanceReport(const Recording& run, const Recording* control) {
   const std::vector<Interval> seconds = BySecond(run.timeline);
-  const json::array intervals = IntervalsJson(run, seconds);
-  json::object report = run.report;
-  // Scripts find `phases` by position, so the intervals between them are only in `intervals`.
-  json::array phases;
-  if (run.peak) phases.push_back(IntervalJson(*run.peak));
-  std::uint64_t failed = run.peak ? run.peak->failed : 0;
-  for (const json::value& one : intervals) {
-    failed += one.at("failed").to_number<std::uint64_t>();
-    const std::string name = Field(one, "phase");
-    if (name != "calm" && name != "balance" && name != "settle") phases.push_back(one);
-    if (name == "split") report["split"] = MovesJson(run.moved, "split");
+  report::Rebalance all{run.report};
+  all.intervals = JudgeIntervals(run, seconds);
+  if (run.peak) {
+    all.phases.emplace_back(TrafficOf(*run.peak));
+    all.failed = run.peak->failed;
+    all.most_ops_per_s = run.peak->rate();
   }
-  for (const char* name : {"moves", "add_node", "drain"}) report[name] = MovesJson(run.moved, name);
-  report["ratios_to_baseline"] = AddRatios(phases, "ratios_to_baseline", phases, "baseline");
-  if (!control.is_null()) {
-    report["ratios_to_control"] =
-        AddRatios(phases, "ratios_to_control", List(control, "phases"), nullptr);
-    report["control_run"] = control;
+  for (const report::Phase& one : all.intervals) {
+    all.failed += one.failed;
+    if (one.phase != "calm" && one.phase != "balance" && one.phase != "settle")
+      all.phases.push_back(one);
+    if (one.phase == "split") all.split = TotalsOf(run.moved, "split");
   }
-  report.insert({{"most_ops_per_s", run.peak ? run.peak->rate() : 0},
-                 {"phases", phases},
-                 {"intervals", intervals},
-                 {"failed", failed},
-                 {"each_second", SecondsJson(seconds)},
-                 {"moved", run.moved},
-                 {"events", run.events},
-                 {"disks", run.disks},
-                 {"nodes_joined_s", json::value_from(run.joins_s)},
-                 {"problems", json::value_from(run.problems)}});
-  report["summary"] = "Completed moves and splits: " + Field(MovesJson(run.moved, ""), "done") +
-                      ". Failed requests: " + std::to_string(failed) + ".";
-  if (const json::value capacity = CapacityJson(run); !capacity.is_null())
-    report["capacity"] = capacity;
-  report.emplace("headline", Headline(report));
-  report.emplace("targets", RebalanceTargets(report));
-  return report;
+  all.moves = TotalsOf(run.moved, "moves");
+  all.add_node = TotalsOf(run.moved, "add_node");
+  all.drain = TotalsOf(run.moved, "drain");
+  all.ratios_to_baseline =
+      AddRatios(all.phases, &report::Phase::ratios_to_baseline, all.phases, "baseline");
+  if (control != nullptr) {
+    const report::RebalanceRun& other = all.control_run.emplace(RebalanceReport(*control));
+    all.ratios_to_control =
+        AddRatios(all.phases, &report::Phase::ratios_to_control, other.phases, nullptr);
+  }
+  all.each_second = EachSecondOf(seconds);
+  all.moved = run.moved;
+  all.events = run.events;
+  all.disks = run.disks;
+  all.nodes_joined_s = run.joins_s;
+  all.problems = run.problems;
+  all.summary = "Completed moves and splits: " + std::to_string(TotalsOf(run.moved, "").done) +
+                ". Failed requests: " + std::to_string(all.failed) + ".";
+  all.capacity = CapacityOf(run);
+  all.headline = Headline(all);
+  all.targets = RebalanceTargets(all);
+  return all;
 }
 
 }  // namespace decree::cli

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "bench/cluster/load/interval.h"
-#include "client/cli/output.h"
+#include "bench/cluster/results/rebalance_report.h"
 
 namespace decree::cli {
 
@@ -23,12 +23,12 @@ struct Recording {
   // An exception becomes one of the problems, so that a run that fails still has a report.
   void Attempt(const std::function<void()>& step);
 
-  json::object report;  // the fields that need no analysis
+  report::RebalanceRun report;  // the fields that need no analysis
   std::optional<Interval> peak;
   Timeline timeline;
-  json::array moved;   // MoveSpanJson records, each with its `phase`
-  json::array events;  // `at_s`, `node`, and its new `state` or "joined"
-  json::array disks;
+  std::vector<report::MoveSpan> moved;
+  std::vector<report::NodeEvent> events;
+  std::vector<report::DisksAfter> disks;
   std::vector<double> joins_s;  // since the beginning of add_node
   std::vector<std::string> problems;
   std::vector<CalmSample> calms;
@@ -37,7 +37,6 @@ struct Recording {
 
 // Names the seconds of an observed run after the moves that ran in them.
 void LabelObservedPhases(Recording& run);
-// `control`: the report of the control run, or null.
-json::object RebalanceReport(const Recording& run, const json::value& control);
+report::Rebalance RebalanceReport(const Recording& run, const Recording* control = nullptr);
 
 }  // namespace decree::cli

@@ -8,10 +8,10 @@
 
 namespace decree::cli {
 
-json::object CompareReplicas(BenchCluster& cluster, Recording& run) {
+report::ShardDigests CompareReplicas(BenchCluster& cluster, Recording& run) {
   cluster.Say("comparing replicas");
   const admin::Shards listed = cluster.Shards();
-  json::array digests;
+  std::vector<std::string> digests;
   std::size_t equal = 0;
   for (const admin::Shard& shard : listed.shards) {
     if (Interrupted()) throw BenchFailure(GivenUp());
@@ -21,18 +21,17 @@ json::object CompareReplicas(BenchCluster& cluster, Recording& run) {
     equal += check.equal;
     if (!check.equal) run.problems.push_back("shard " + check.shard + ": " + check.problem);
   }
-  return {{"equal", equal}, {"digests", digests}};
+  return {.equal = equal, .digests = digests};
 }
 
-json::object DigestsJson(const json::object& before, const json::object& after) {
-  const auto shards = [](const json::object& one) { return one.at("digests").as_array().size(); };
-  const auto unequal = [&](const json::object& one) {
-    return shards(one) - one.at("equal").to_number<std::size_t>();
+report::Digests DigestsOf(const report::ShardDigests& before, const report::ShardDigests& after) {
+  const auto unequal = [](const report::ShardDigests& one) {
+    return one.digests.size() - one.equal;
   };
-  return {{"shards", shards(after)},
-          {"unequal", std::max(unequal(before), unequal(after))},
-          {"before", before},
-          {"after", after}};
+  return {.shards = after.digests.size(),
+          .unequal = std::max(unequal(before), unequal(after)),
+          .before = before,
+          .after = after};
 }
 
 }  // namespace decree::cli

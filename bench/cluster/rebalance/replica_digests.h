@@ -8,8 +8,7 @@ namespace decree::cli {
 
 // Each shard whose replicas differ becomes a problem of the run. Nothing may move meanwhile.
 // Throws BenchFailure.
-json::object CompareReplicas(BenchCluster& cluster, Recording& run);
-// The report's `digests`, of two such comparisons.
-json::object DigestsJson(const json::object& before, const json::object& after);
+report::ShardDigests CompareReplicas(BenchCluster& cluster, Recording& run);
+report::Digests DigestsOf(const report::ShardDigests& before, const report::ShardDigests& after);
 
 }  // namespace decree::cli

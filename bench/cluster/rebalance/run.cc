@@ -10,6 +10,7 @@
 #include "bench/cluster/rebalance/replica_digests.h"
 #include "bench/cluster/rebalance/settling.h"
 #include "bench/cluster/results/calm.h"
+#include "client/cli/bench_machine.h"
 #include "client/cli/commands/split_to.h"
 #include "client/cli/interrupt.h"
 #include "client/cli/signal_guard.h"
@@ -32,9 +33,8 @@ class RebalanceRun {
 
   // `original`: the run that this one is the control of, or null.
   Recording Run(const Recording* original) {
-    run_.report = cluster_.Header("rebalance");
-    run_.report["settings"] = SettingsJson(args_, cluster_.SaySize());
-    run_.report["filling"] = FillingJson({}, {}, {});
+    run_.report = {cluster_.Header("rebalance")};
+    run_.report.settings = SettingsOf(args_, cluster_.SaySize());
     run_.Attempt([&] { args_.observe_s > 0 ? Observe() : Drive(original); });
     RestoreBalancer();
     recorder_.Close();
@@ -48,7 +48,7 @@ class RebalanceRun {
 
  private:
   void Observe() {
-    run_.report["cluster_settings"] = cluster_.Settings().json;
+    run_.report.cluster_settings = cluster_.Settings().json.as_object();
     recorder_.Fill();
     recorder_.Start(args_.rate);
     context_.err << "observing for " << FormatSeconds(args_.observe_s)
@@ -74,23 +74,23 @@ class RebalanceRun {
     recorder_.Fill();
     AwaitIdle();
     if (original != nullptr || !args_.balancer_on()) PauseBalancer(original != nullptr);
-    run_.report["cluster_settings"] = cluster_.Settings().json;
-    json::object before, after;
-    const auto compare = [&](json::object& digests) {
+    run_.report.cluster_settings = cluster_.Settings().json.as_object();
+    report::ShardDigests before, after;
+    const auto compare = [&](report::ShardDigests& digests) {
       const auto step = [&] { digests = CompareReplicas(cluster_, run_); };
       original != nullptr ? step() : WithoutBalancer(step);
     };
     compare(before);
     if (!args_.node_cpu.empty()) AwaitQuietNodes(cluster_);
     cluster_.LimitCpu(true);
-    recorder_.Start(original != nullptr ? Number(original->report, "offered_ops_per_s")
+    recorder_.Start(original != nullptr ? original->report.offered_ops_per_s.value_or(0)
                                         : args_.rate);
     original != nullptr ? Repeat(*original) : RunPhases();
     recorder_.Finish();
     compare(after);
-    run_.report["digests"] = DigestsJson(before, after);
-    const auto unwanted = [this](const json::value& move) {
-      return !args_.auto_shards() || At(move, "phase") != "warm_up";
+    run_.report.digests = DigestsOf(before, after);
+    const auto unwanted = [this](const report::MoveSpan& move) {
+      return !args_.auto_shards() || move.phase != "warm_up";
     };
     if (original != nullptr && std::ranges::any_of(run_.moved, unwanted))
       run_.problems.emplace_back("shards moved");
@@ -241,7 +241,7 @@ class RebalanceRun {
       AwaitIdle();
       recorder_.Enter("calm");
     }
-    run_.report["filling"] = FillingJson(spreads, run_.moved, cluster_.Shards(), at_once);
+    run_.report.filling = JudgeFilling(spreads, run_.moved, cluster_.Shards(), at_once);
   }
 
   // Shows how much the throughput changes without a join.
@@ -320,39 +320,45 @@ Recording RecordRun(Context& context, const RebalanceArgs& args, const CpuGroups
   return RebalanceRun(context, args, cpu).Run(original);
 } catch (const BenchFailure& failure) {
   if (args.running && original == nullptr) throw;
-  return {.report = {{"benchmark", "rebalance"}, {"version", DECREE_VERSION}},
-          .problems = {failure.what()}};
+  Recording failed{.report = {{.benchmark = "rebalance", .machine = MachineJson({})}},
+                   .problems = {failure.what()}};
+  failed.report.settings = SettingsOf(args, {.nodes = args.nodes, .shards = args.shards});
+  return failed;
 }
 
 }  // namespace
 
-json::object SettingsJson(const RebalanceArgs& args, json::object size) {
+report::RebalanceSettings SettingsOf(const RebalanceArgs& args, const report::ClusterSize& size) {
   constexpr const char* kDistributions[] = {"uniform", "zipfian", "latest"};
-  size.insert({{"running", args.running},
-               {"grow", args.running ? 0 : args.grow},
-               {"together", args.together},
-               {"drain", args.drain && !args.running},
-               {"node_cpu", json::value_from(args.node_cpu)},
-               {"auto_shards", args.auto_shards()},
-               {"balancer_on", args.balancer_on()},
-               {"keys", args.keys},
-               {"value_bytes", args.value_bytes},
-               {"workload", args.mix().name},
-               {"distribution", kDistributions[static_cast<int>(args.mix().keys)]},
-               {"protocol", args.protocol},
-               {"closed_loop", args.closed_loop},
-               {"in_flight", args.in_flight},
-               {"per_node", args.per_node},
-               {"warm_up", args.warm_up_s},
-               {"share", args.share},
-               {"rate", args.rate},
-               {"moves", args.moves},
-               {"split", args.split},
-               {"observe_s", args.observe_s},
-               {"phase_seconds", args.phase_seconds},
-               {"control", args.control}});
-  if (args.paired) size.insert({{"paired", true}, {"seconds", args.paired_s}});
-  return size;
+  report::RebalanceSettings settings{size};
+  settings.running = args.running;
+  settings.grow = args.running ? 0 : args.grow;
+  settings.together = args.together;
+  settings.drain = args.drain && !args.running;
+  settings.node_cpu = args.node_cpu;
+  settings.auto_shards = args.auto_shards();
+  settings.balancer_on = args.balancer_on();
+  settings.keys = args.keys;
+  settings.value_bytes = args.value_bytes;
+  settings.workload = args.mix().name;
+  settings.distribution = kDistributions[static_cast<int>(args.mix().keys)];
+  settings.protocol = args.protocol;
+  settings.closed_loop = args.closed_loop;
+  settings.in_flight = args.in_flight;
+  settings.per_node = args.per_node;
+  settings.warm_up = args.warm_up_s;
+  settings.share = args.share;
+  settings.rate = args.rate;
+  settings.moves = args.moves;
+  settings.split = args.split;
+  settings.observe_s = args.observe_s;
+  settings.phase_seconds = args.phase_seconds;
+  settings.control = args.control;
+  if (args.paired) {
+    settings.paired = true;
+    settings.seconds = args.paired_s;
+  }
+  return settings;
 }
 
 Mix RebalanceArgs::mix() const {
@@ -362,7 +368,7 @@ Mix RebalanceArgs::mix() const {
   return mix;
 }
 
-BenchResult RunBench(Context& context, const RebalanceArgs& args) {
+BenchResult<report::Rebalance> RunBench(Context& context, const RebalanceArgs& args) {
   const SignalGuard guard;
   std::vector<double> cores = args.node_cpu;
   if (args.paired_join) std::copy_n(args.node_cpu.begin(), args.nodes, std::back_inserter(cores));
@@ -378,11 +384,11 @@ BenchResult RunBench(Context& context, const RebalanceArgs& args) {
   if (args.paired) return RunPairedMoves(context, args, cpu.get());
   const Recording run = RecordRun(context, args, cpu.get(), nullptr);
   if (!args.control || !run.problems.empty() || Interrupted())
-    return {RebalanceReport(run, nullptr), run.problems};
+    return {RebalanceReport(run), run.problems};
   if (!context.json_wanted()) context.out << "control run: the same load without moves\n";
   Recording control = RecordRun(context, args, cpu.get(), &run);
-  BenchResult result{RebalanceReport(run, RebalanceReport(control, nullptr)),
-                     std::move(control.problems)};
+  BenchResult<report::Rebalance> result{RebalanceReport(run, &control),
+                                        std::move(control.problems)};
   for (std::string& problem : result.problems) problem.insert(0, "control run: ");
   return result;
 }

@@ -7,6 +7,7 @@
 
 #include "bench/cluster/bench_cluster.h"
 #include "bench/cluster/load/bench_workload.h"
+#include "bench/cluster/results/rebalance_report.h"
 #include "decree/node.h"
 
 namespace decree::cli {
@@ -43,9 +44,8 @@ struct RebalanceArgs : BenchArgs {
   std::uint32_t paired_s = 0;  // how long the ratio is measured
 };
 
-// The report's `settings`. `size` has the cluster's `nodes` and `shards`.
-json::object SettingsJson(const RebalanceArgs& args, json::object size);
+report::RebalanceSettings SettingsOf(const RebalanceArgs& args, const report::ClusterSize& size);
 
-BenchResult RunBench(Context& context, const RebalanceArgs& args);
+BenchResult<report::Rebalance> RunBench(Context& context, const RebalanceArgs& args);
 
 }  // namespace decree::cli

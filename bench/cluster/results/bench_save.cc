@@ -2,15 +2,21 @@
 
 #include <unistd.h>
 
+#include <boost/describe/class.hpp>
 #include <filesystem>
 #include <fstream>
 #include <vector>
 
-#include "bench/cluster/results/report_fields.h"
 #include "kv/text/whole_text.h"
 
 namespace decree::cli {
 namespace {
+
+// The page reads the rest, which may be from any release.
+struct SavedReport {
+  std::string benchmark;
+};
+BOOST_DESCRIBE_STRUCT(SavedReport, (), (benchmark))
 
 Status SaveTo(const std::string& file, const std::string& text) {
   if (file.empty()) return {};
@@ -35,7 +41,7 @@ std::string PageOf(const json::array& reports) {
   return page.append(kBenchPage.substr(place + std::string_view("[]").size()));
 }
 
-Result<json::value> ReadReport(const std::string& file) {
+Result<Parsed<SavedReport>> ReadReport(const std::string& file) {
   constexpr std::size_t kMaxReportBytes = std::size_t{256} << 20;
   std::ifstream in(file, std::ios::binary);
   text::StreamSource source(in);
@@ -44,12 +50,11 @@ Result<json::value> ReadReport(const std::string& file) {
     return Error(Errc::kInvalidArgument, file + " is " + bytes.error().detail());
   }
   if (!bytes) return Error(Errc::kIo, "cannot read " + file);
-  boost::system::error_code bad;
-  json::value report = json::parse(*bytes, bad);
-  if (bad || Field(report, "benchmark") == "-") {
+  auto report = ParseJson<SavedReport>(*bytes);
+  if (!report || report->benchmark.empty()) {
     return Error(Errc::kInvalidArgument, file + " is not a JSON report from `decree bench`");
   }
-  report.as_object()["file"] = file;
+  report->json.as_object()["file"] = file;
   return report;
 }
 
@@ -73,14 +78,16 @@ Status SaveReport(const json::object& report, const std::string& json_file,
 
 Status SavePage(const std::vector<std::string>& json_files, const std::string& html_file) {
   json::array reports;
+  std::string benchmark;
   for (const std::string& file : json_files) {
     auto report = ReadReport(file);
     if (!report) return report.error();
-    if (!reports.empty() && At(*report, "benchmark") != At(reports.front(), "benchmark")) {
+    if (reports.empty()) benchmark = report->benchmark;
+    if (report->benchmark != benchmark) {
       return Error(Errc::kInvalidArgument,
                    file + " is from a different benchmark than " + json_files.front());
     }
-    reports.push_back(std::move(*report));
+    reports.push_back(std::move(report->json));
   }
   return SaveTo(html_file, PageOf(reports));
 }

@@ -4,27 +4,58 @@
 #include <vector>
 
 #include "bench/cluster/load/interval.h"
-#include "client/cli/output.h"
+#include "bench/cluster/results/move_report.h"
+#include "bench/cluster/results/rebalance_report.h"
 
 namespace decree::cli {
 
-// The `met_text` of a target that does not apply to the run. Its `met` is null.
+// The `met_text` of a target that does not apply to the run.
 inline constexpr char kFixedRate[] = "not judged at a fixed rate";
 
-// The ratios `throughput`, `worst_second` and `p99` of a phase to the mean of the calm intervals
-// beside it, without their stalls. If the phase is too short, `not_judged` says so instead of
-// `throughput` and `p99`. If the calm intervals disagree on one of these, `noise` has the factor.
-json::object CompareWithCalm(const Interval& phase, const std::vector<const Interval*>& calm,
-                             const std::vector<Interval>& seconds);
-// For each figure of a phase that has a target: {"min": limit} or {"max": limit}.
-json::object PhaseLimits(bool closed_loop);
-// The interval of a report whose `to_calm` has the worst value of a figure; null if none has one.
-json::value WorstPhase(const json::value& report, const std::string& figure);
+// It has one of the two.
+struct Limit {
+  Omittable<double> min;
+  Omittable<double> max;
+};
+BOOST_DESCRIBE_STRUCT(Limit, (), (min, max))
 
-// Each element has `target`, `target_text`, `wanted`, `reached` and `met`. Scripts select them by
-// `target`, which therefore never changes. What was not measured is not met.
-// For people, there are `wanted_text`, `reached_text` and `met_text`.
-json::array RebalanceTargets(const json::value& report);
-json::array MoveTargets(const json::value& report);
+struct CostLimits {
+  Limit throughput;
+  Limit worst_second;
+  Omittable<Limit> p99;
+  Omittable<Limit> pause_ms;
+};
+BOOST_DESCRIBE_STRUCT(CostLimits, (), (throughput, worst_second, p99, pause_ms))
+
+// One of the figures of a report::Cost.
+struct CostFigure {
+  const char* name;
+  Omittable<double> report::Cost::* value;
+  Omittable<double> report::Noise::* noise;  // null if the calm intervals play no part
+  bool lower_is_worse;
+
+  std::optional<double> NoiseIn(const report::Cost& cost) const {
+    return cost.noise && noise != nullptr ? (*cost.noise).*noise : std::nullopt;
+  }
+};
+inline constexpr CostFigure kThroughputCost{"throughput", &report::Cost::throughput,
+                                            &report::Noise::throughput, true};
+inline constexpr CostFigure kP99Cost{"p99", &report::Cost::p99, &report::Noise::p99, false};
+
+// Compares a phase with the mean of the calm intervals beside it, without their stalls.
+report::Cost CompareWithCalm(const Interval& phase, const std::vector<const Interval*>& calm,
+                             const std::vector<Interval>& seconds);
+CostLimits PhaseLimits(bool closed_loop);
+
+struct PhaseCost {
+  std::string phase;
+  double value = 0;
+  std::optional<double> noise;
+};
+// The interval with the worst value of a figure, if any has one.
+std::optional<PhaseCost> WorstPhase(const report::RebalanceRun& run, const CostFigure& figure);
+
+std::vector<report::Target> RebalanceTargets(const report::Rebalance& run);
+std::vector<report::Target> MoveTargets(const report::Move& run);
 
 }  // namespace decree::cli

@@ -1,8 +1,9 @@
 #include "bench/cluster/results/tables.h"
 
+#include <functional>
 #include <ostream>
+#include <utility>
 
-#include "bench/cluster/results/bench_figures.h"
 #include "client/cli/bench_machine.h"
 
 namespace decree::cli {
@@ -11,211 +12,236 @@ namespace {
 // Scripts read the plain format by position, so it keeps its columns and their order.
 constexpr bool kPlainOnly = true;
 
-struct ReportColumn {
+struct ReportCell {
   const char* title;
-  const char* pointer;  // into a row
-  int digits = 0;
+  std::string text;
   bool plain_only = false;
 };
+using ReportRow = std::vector<ReportCell>;
 
-Table TableOf(const json::array& rows, Format format, std::vector<ReportColumn> columns) {
-  if (format != Format::kPlain) std::erase_if(columns, std::mem_fn(&ReportColumn::plain_only));
+template <class Row>
+Table TableOf(const std::vector<Row>& rows, Format format, const auto& cells_of) {
+  const auto shown = [&](const Row& row) {
+    ReportRow cells = cells_of(row);
+    if (format != Format::kPlain) std::erase_if(cells, std::mem_fn(&ReportCell::plain_only));
+    return cells;
+  };
   Table table;
-  for (const ReportColumn& column : columns) table.columns.emplace_back(column.title);
-  for (const json::value& row : rows) {
-    std::vector<std::string>& cells = table.rows.emplace_back();
-    for (const ReportColumn& column : columns) {
-      json::value cell = Lookup(row, column.pointer);
-      if (cell.is_bool()) cell = cell.as_bool() ? "yes" : "no";
-      if (cell.is_number()) cell = Digits(cell, column.digits);
-      cells.emplace_back(cell.is_null() ? "-" : cell.as_string().c_str());
-    }
+  for (const ReportCell& cell : shown(Row{})) table.columns.emplace_back(cell.title);
+  for (const Row& row : rows) {
+    std::vector<std::string>& texts = table.rows.emplace_back();
+    for (ReportCell& cell : shown(row)) texts.push_back(std::move(cell.text));
   }
   return table;
 }
 
-// The members of a report that exist, as rows with a `name`.
-json::array MembersOf(const json::value& report, const std::vector<const char*>& names) {
-  json::array rows;
-  for (const char* name : names) {
-    if (At(report, name).is_object()) rows.emplace_back(report.at(name)).as_object()["name"] = name;
-  }
-  return rows;
+template <class Row>
+void PrintRows(Context& context, const std::vector<Row>& rows, const auto& cells_of) {
+  PrintTable(context.out, context.format(), TableOf(rows, context.format(), cells_of));
 }
 
-void PrintServed(Context& context, const json::value& report) {
-  std::vector<ReportColumn> columns{{"WORKLOAD", "/workload"},
-                                    {"IN FLIGHT", "/in_flight"},
-                                    {"OPS/S", "/ops_per_s/median"},
-                                    {"MIN", "/ops_per_s/least"},
-                                    {"MAX", "/ops_per_s/most"}};
-  if (At(report, "benchmark") == "get --cache") {
-    columns.insert(columns.end(), {{"P50 US", "/p50_us/median", 2},
-                                   {"P99 US", "/p99_us/median", 2},
-                                   {"HITS %", "/hit_percent/median", 1},
-                                   {"X UNCACHED", "/rate_to_uncached/median"}});
-  } else if (At(report, "bank").is_null()) {
-    columns.insert(columns.end(), {{"P50 MS", "/p50_ms/median", 2},
-                                   {"P99 MS", "/p99_ms/median", 2},
-                                   {"P99.9 MS", "/p999_ms/median", 2},
-                                   {"FAILED", "/failed/most"},
-                                   {"SERVER US/OP", "/server_cpu_us_per_op/median", 1},
-                                   {"CLIENT US/OP", "/load_cpu_us_per_op/median", 1},
-                                   {"WRITE AMP", "/disk_bytes_per_byte_put/median", 1}});
+template <class T>
+using NamedRow = std::pair<std::string, T>;
+
+std::string RangeCell(const std::optional<report::Range>& range, int digits,
+                      double report::Range::* part = &report::Range::median) {
+  return range ? Digits((*range).*part, digits) : "-";
+}
+
+ReportRow ServeRow(const report::Serve& run, const report::ServeCase& one) {
+  ReportRow row{{"WORKLOAD", one.workload},
+                {"IN FLIGHT", CellText(one.in_flight)},
+                {"OPS/S", Digits(one.ops_per_s.median, 0)},
+                {"MIN", Digits(one.ops_per_s.least, 0)},
+                {"MAX", Digits(one.ops_per_s.most, 0)}};
+  const ReportCell p50{"P50 MS", RangeCell(one.p50_ms, 2)};
+  const ReportCell p99{"P99 MS", RangeCell(one.p99_ms, 2)};
+  const ReportCell failed{"FAILED", RangeCell(one.failed, 0, &report::Range::most)};
+  if (run.settings.cache_bytes) {
+    row.insert(row.end(), {{"P50 US", RangeCell(one.p50_us, 2)},
+                           {"P99 US", RangeCell(one.p99_us, 2)},
+                           {"HITS %", RangeCell(one.hit_percent, 1)},
+                           {"X UNCACHED", RangeCell(one.rate_to_uncached, 0)}});
+  } else if (run.bank) {
+    row.insert(row.end(), {p50,
+                           p99,
+                           failed,
+                           {"LEAST SERVED", RangeCell(one.least_served, 0, &report::Range::least)},
+                           {"RATE/PUT", RangeCell(one.rate_to_puts, 2)},
+                           {"P50/PUT", RangeCell(one.p50_to_puts, 2)}});
   } else {
-    columns.insert(columns.end(), {{"P50 MS", "/p50_ms/median", 2},
-                                   {"P99 MS", "/p99_ms/median", 2},
-                                   {"FAILED", "/failed/most"},
-                                   {"LEAST SERVED", "/least_served/least"},
-                                   {"RATE/PUT", "/rate_to_puts/median", 2},
-                                   {"P50/PUT", "/p50_to_puts/median", 2}});
+    row.insert(row.end(), {p50,
+                           p99,
+                           {"P99.9 MS", RangeCell(one.p999_ms, 2)},
+                           failed,
+                           {"SERVER US/OP", RangeCell(one.server_cpu_us_per_op, 1)},
+                           {"CLIENT US/OP", RangeCell(one.load_cpu_us_per_op, 1)},
+                           {"WRITE AMP", RangeCell(one.disk_bytes_per_byte_put, 1)}});
   }
-  const Table table = TableOf(List(report, "results"), context.format(), columns);
-  // Plain output has no heading, and scripts rely on that.
-  if (context.format() == Format::kPlain)
-    PrintTable(context.err, Format::kPlain, {{}, {table.columns}});
-  context.Show(report, table);
+  return row;
 }
 
-void PrintMoveSpeeds(Context& context, const json::value& report) {
-  const json::array stages =
-      MembersOf(report, {"up_to_catch_up", "up_to_verify", "verified", "done"});
-  context.Show(report, TableOf(stages, context.format(),
-                               {{"STAGE", "/name"},
-                                {"SECONDS", "/seconds", 2},
-                                {"MIB/S", "/mib_per_s"},
-                                {"X CP + SYNC", "/of_copy", 2}}));
-  context.out << "medians of " << List(report, "moves").size() << " moves; cp + sync "
-              << Digits(report.at("copy_mib_per_s"), 0) << " MiB/s\n";
+ReportRow PhaseRow(const report::Phase& phase) {
+  const report::Ratios to_baseline = phase.ratios_to_baseline.value_or(report::Ratios());
+  const report::Ratios to_control = phase.ratios_to_control.value_or(report::Ratios());
+  return {{"PHASE", phase.phase},
+          {"SECONDS", Digits(phase.seconds, 1)},
+          {"OPS/S", Digits(phase.ops_per_s, 0)},
+          {"FAILED", CellText(phase.failed)},
+          {"RETRIES", CellText(phase.retries), kPlainOnly},
+          {"REDIRECTS", CellText(phase.redirects), kPlainOnly},
+          {"P50 MS", Digits(phase.all.p50_ms)},
+          {"P99 MS", Digits(phase.all.p99_ms)},
+          {"P99.9 MS", Digits(phase.all.p999_ms)},
+          {"GAP MS", Digits(phase.longest_gap_ms, 0), kPlainOnly},
+          {"SHARD", CellText(phase.longest_gap_shard), kPlainOnly},
+          {"OPS/BEFORE", Digits(to_baseline.throughput), kPlainOnly},
+          {"P99/BEFORE", Digits(to_baseline.p99), kPlainOnly},
+          {"OPS/CONTROL", Digits(to_control.throughput), kPlainOnly},
+          {"P99/CONTROL", Digits(to_control.p99), kPlainOnly}};
 }
 
-Table PhaseTable(const json::array& phases, Format format) {
-  return TableOf(phases, format,
-                 {{"PHASE", "/phase"},
-                  {"SECONDS", "/seconds", 1},
-                  {"OPS/S", "/ops_per_s"},
-                  {"FAILED", "/failed"},
-                  {"RETRIES", "/retries", 0, kPlainOnly},
-                  {"REDIRECTS", "/redirects", 0, kPlainOnly},
-                  {"P50 MS", "/all/p50_ms", 2},
-                  {"P99 MS", "/all/p99_ms", 2},
-                  {"P99.9 MS", "/all/p999_ms", 2},
-                  {"GAP MS", "/longest_gap_ms", 0, kPlainOnly},
-                  {"SHARD", "/longest_gap_shard", 0, kPlainOnly},
-                  {"OPS/BEFORE", "/ratios_to_baseline/throughput", 2, kPlainOnly},
-                  {"P99/BEFORE", "/ratios_to_baseline/p99", 2, kPlainOnly},
-                  {"OPS/CONTROL", "/ratios_to_control/throughput", 2, kPlainOnly},
-                  {"P99/CONTROL", "/ratios_to_control/p99", 2, kPlainOnly}});
+ReportRow MoveTotalsRow(const NamedRow<report::MoveTotals>& row) {
+  const report::MoveTotals& moves = row.second;
+  return {{"PHASE", row.first},
+          {"MOVES", CellText(moves.done)},
+          {"ROLLED BACK", CellText(moves.rolled_back)},
+          {"MIB", Digits(moves.mib, 1)},
+          {"SECONDS", Digits(moves.seconds, 1)},
+          {"", Digits(moves.move_median_s), kPlainOnly},
+          {"", CellText(moves.switch_pauses), kPlainOnly},
+          {"", CellText(moves.switch_pauses_waited), kPlainOnly},
+          {"", Digits(moves.switch_pause_median_ms, 0), kPlainOnly},
+          {"MEDIAN PAUSE MS", Digits(moves.switch_pause_waited_median_ms, 0)},
+          {"MAX PAUSE MS", Digits(moves.switch_pause_max_ms, 0)}};
 }
 
-void PrintChecks(std::ostream& out, const json::value& report) {
-  const auto count = [&](const char* pointer) { return Digits(Lookup(report, pointer), 0); };
-  const json::value& filling = report.at("filling");
-  for (const json::value& spread : List(filling, "replicas"))
-    out << "replicas per node after adding a node: " << spread.as_string().c_str() << '\n';
-  if (!List(filling, "replicas").empty()) {
-    out << count("/filling/moves") << " moves (" << FormatBytes(Number(filling, "bytes"))
-        << ") filled the new nodes; minimum: " << count("/filling/fewest_moves") << " moves ("
-        << FormatBytes(Number(filling, "least_bytes")) << ")\n";
+void PrintTargets(Context& context, const std::vector<report::Target>& targets) {
+  const bool plain = context.format() == Format::kPlain;
+  context.out << '\n';
+  PrintRows(context, targets, [plain](const report::Target& one) -> ReportRow {
+    const auto digits = [](auto figure) { return Digits(figure); };
+    const std::string reached = one.reached ? std::visit(digits, *one.reached) : "-";
+    const char* const met = one.met == true ? "yes" : one.met == false ? "no" : "-";
+    return {{"METRIC", plain ? one.target : one.target_text},
+            {"TARGET", plain ? one.wanted : one.wanted_text},
+            {"MEASURED", plain ? reached : one.reached_text},
+            {"MET", plain ? met : one.met_text}};
+  });
+}
+
+void PrintChecks(std::ostream& out, const report::RebalanceRun& run) {
+  const report::Filling& filling = run.filling;
+  for (const std::string& spread : filling.replicas)
+    out << "replicas per node after adding a node: " << spread << '\n';
+  if (!filling.replicas.empty()) {
+    out << filling.moves << " moves (" << FormatBytes(filling.bytes)
+        << ") filled the new nodes; minimum: " << filling.fewest_moves << " moves ("
+        << FormatBytes(filling.least_bytes) << ")\n";
   }
-  out << "history: " << count("/history/operations") << " operations, "
-      << (Lookup(report, "/history/linearizable") == true ? "linearizable" : "NOT LINEARIZABLE")
-      << "; " << count("/history/writes_of_unknown_fate") << " writes with unknown outcome\n";
-  if (At(report, "digests").is_null()) return;
-  out << "digests: " << count("/digests/shards") << " shards; replicas equal in "
-      << count("/digests/before/equal") << " before and " << count("/digests/after/equal")
-      << " after\n";
+  if (run.history) {
+    out << "history: " << run.history->operations << " operations, "
+        << (run.history->linearizable ? "linearizable" : "NOT LINEARIZABLE") << "; "
+        << run.history->writes_of_unknown_fate << " writes with unknown outcome\n";
+  }
+  if (run.digests) {
+    out << "digests: " << run.digests->shards << " shards; replicas equal in "
+        << run.digests->before.equal << " before and " << run.digests->after.equal << " after\n";
+  }
 }
 
-void PrintRebalance(Context& context, const json::value& report) {
-  const Format format = context.format();
-  const char* const list = format == Format::kPlain ? "phases" : "intervals";
-  context.Show(report, PhaseTable(List(report, list), format));
-  if (const json::value& control = At(report, "control_run"); !control.is_null()) {
+void PrintPhases(Context& context, const report::Rebalance& run) {
+  const auto print = [&](const report::RebalanceRun& one) {
+    PrintRows(context, context.format() == Format::kPlain ? one.phases : one.intervals, PhaseRow);
+  };
+  print(run);
+  if (run.control_run) {
     context.out << "\ncontrol run (no moves):\n";
-    context.Show(report, PhaseTable(List(control, list), format));
+    print(*run.control_run);
   }
   context.out << '\n';
-  const json::array moves = MembersOf(report, {"moves", "add_node", "drain", "split"});
-  context.Show(report, TableOf(moves, format,
-                               {{"PHASE", "/name"},
-                                {"MOVES", "/done"},
-                                {"ROLLED BACK", "/rolled_back"},
-                                {"MIB", "/mib", 1},
-                                {"SECONDS", "/seconds", 1},
-                                {"", "/move_median_s", 2, kPlainOnly},
-                                {"", "/switch_pauses", 0, kPlainOnly},
-                                {"", "/switch_pauses_waited", 0, kPlainOnly},
-                                {"", "/switch_pause_median_ms", 0, kPlainOnly},
-                                {"MEDIAN PAUSE MS", "/switch_pause_waited_median_ms"},
-                                {"MAX PAUSE MS", "/switch_pause_max_ms"}}));
+  std::vector<NamedRow<report::MoveTotals>> moves{
+      {"moves", run.moves}, {"add_node", run.add_node}, {"drain", run.drain}};
+  if (run.split) moves.emplace_back("split", *run.split);
+  PrintRows(context, moves, MoveTotalsRow);
   context.out << "A shard pauses its writes at the end of a move.\nThe median leaves out the moves "
                  "in which no write waited.\n\n";
-  PrintChecks(context.out, report);
 }
 
-void PrintPaired(Context& context, const json::value& report) {
-  const json::value& paired = At(report, "paired");
-  const json::array ratios = MembersOf(paired, {"capacity", "throughput", "p99"});
-  if (!ratios.empty()) {
-    context.out << '\n';
-    context.Show(report, TableOf(ratios, context.format(),
-                                 {{"FIGURE", "/name"},
-                                  {"RATIO", "/ratio", 3},
-                                  {"95% LOW", "/low", 3},
-                                  {"95% HIGH", "/high", 3}}));
-    context.out << (At(paired, "capacity").is_null()
-                        ? "Windows with moves, relative to the calm windows beside them.\n"
-                        : "Relative to the control cluster: capacity after the join, the others "
-                          "during it.\n")
-                << "\nmoved: " << FormatBytes(Number(paired, "bytes_per_s")) << "/s\n";
+void PrintPaired(Context& context, const report::Paired& paired) {
+  std::vector<NamedRow<report::RatioEstimate>> ratios;
+  if (paired.capacity) ratios.emplace_back("capacity", *paired.capacity);
+  ratios.insert(ratios.end(), {{"throughput", paired.throughput}, {"p99", paired.p99}});
+  context.out << '\n';
+  PrintRows(context, ratios, [](const NamedRow<report::RatioEstimate>& row) -> ReportRow {
+    return {{"FIGURE", row.first},
+            {"RATIO", Digits(row.second.ratio, 3)},
+            {"95% LOW", Digits(row.second.low, 3)},
+            {"95% HIGH", Digits(row.second.high, 3)}};
+  });
+  context.out << (paired.capacity
+                      ? "Relative to the control cluster: capacity after the join, the others "
+                        "during it.\n"
+                      : "Windows with moves, relative to the calm windows beside them.\n")
+              << "\nmoved: " << FormatBytes(paired.bytes_per_s) << "/s\n";
+  if (const auto& cpu = paired.cpu_ns_per_byte) {
+    context.out << "extra CPU time of the nodes: " << Digits(cpu->mean, 1) << " ns per byte moved ("
+                << Digits(cpu->low, 1) << " to " << Digits(cpu->high, 1) << ")\n";
   }
-  if (const json::value& cpu = At(paired, "cpu_ns_per_byte"); !cpu.is_null()) {
-    context.out << "extra CPU time of the nodes: " << Digits(At(cpu, "mean"), 1)
-                << " ns per byte moved (" << Digits(At(cpu, "low"), 1) << " to "
-                << Digits(At(cpu, "high"), 1) << ")\n";
-  }
-  PrintChecks(context.out, report);
 }
 
 // Sentences, so that a script does not take them for rows of a table.
-void PrintCosts(std::ostream& out, const json::value& report) {
+void PrintCosts(std::ostream& out, const report::RebalanceRun& run) {
   out << "\nRelative to the calm intervals beside each phase:\n";
-  for (const json::value& phase : List(report, "intervals")) {
-    if (!At(phase, "cost_text").is_null()) out << "  " << Field(phase, "cost_text") << '\n';
+  for (const report::Phase& phase : run.intervals) {
+    if (phase.cost_text) out << "  " << *phase.cost_text << '\n';
   }
-  out << Field(report, "headline") << '\n' << Field(report, "summary") << '\n';
-}
-
-void PrintCapacity(std::ostream& out, const json::value& report) {
-  const json::array& lines = List(At(report, "capacity"), "text");
-  if (!lines.empty()) out << '\n';
-  for (const json::value& line : lines) out << line.as_string().c_str() << '\n';
+  out << run.headline << '\n' << run.summary << '\n';
 }
 
 }  // namespace
 
-Table IntervalTable(const json::array& intervals) { return PhaseTable(intervals, Format::kTable); }
+Table PhaseTable(const std::vector<report::Phase>& phases, Format format) {
+  return TableOf(phases, format, PhaseRow);
+}
 
-void PrintReport(Context& context, const json::value& report) {
-  const bool rebalance = At(report, "benchmark") == "rebalance";
-  if (context.json_wanted()) return void(context.Show(report, {}));
-  if (At(report, "targets").is_null()) return PrintServed(context, report);
-  if (rebalance && List(report, "phases").empty()) return;  // the load never began
-  const bool paired = Lookup(report, "/settings/paired") == true;
-  (paired ? PrintPaired : rebalance ? PrintRebalance : PrintMoveSpeeds)(context, report);
-  const Format format = context.format();
-  context.out << '\n';
-  const bool plain = format == Format::kPlain;
-  context.Show(report, TableOf(List(report, "targets"), format,
-                               {{"METRIC", plain ? "/target" : "/target_text"},
-                                {"TARGET", plain ? "/wanted" : "/wanted_text"},
-                                {"MEASURED", plain ? "/reached" : "/reached_text", 2},
-                                {"MET", plain ? "/met" : "/met_text"}}));
-  PrintCapacity(context.out, report);
-  if (rebalance && !paired) PrintCosts(context.out, report);
-  if (!At(report, "paired").is_null())
-    context.out << '\n' << Field(report, "summary") << '\n' << Field(report, "headline") << '\n';
+void PrintReport(Context& context, const report::Serve& run) {
+  const Table table =
+      TableOf(run.results, context.format(), std::bind_front(ServeRow, std::cref(run)));
+  // Plain output has no heading, and scripts rely on that.
+  if (context.format() == Format::kPlain)
+    PrintTable(context.err, Format::kPlain, {{}, {table.columns}});
+  PrintTable(context.out, context.format(), table);
+}
+
+void PrintReport(Context& context, const report::Move& run) {
+  const std::vector<NamedRow<report::MoveSpeed>> stages{{"up_to_catch_up", run.up_to_catch_up},
+                                                        {"up_to_verify", run.up_to_verify},
+                                                        {"verified", run.verified},
+                                                        {"done", run.done}};
+  PrintRows(context, stages, [](const NamedRow<report::MoveSpeed>& row) -> ReportRow {
+    return {{"STAGE", row.first},
+            {"SECONDS", Digits(row.second.seconds)},
+            {"MIB/S", Digits(row.second.mib_per_s, 0)},
+            {"X CP + SYNC", Digits(row.second.of_copy)}};
+  });
+  context.out << "medians of " << run.moves.size() << " moves; cp + sync "
+              << Digits(run.copy_mib_per_s, 0) << " MiB/s\n";
+  PrintTargets(context, run.targets);
+}
+
+void PrintReport(Context& context, const report::Rebalance& run) {
+  if (run.phases.empty()) return;  // the load never began
+  if (!run.settings.paired) PrintPhases(context, run);
+  if (run.paired) PrintPaired(context, *run.paired);
+  PrintChecks(context.out, run);
+  PrintTargets(context, run.targets);
+  if (run.capacity) {
+    context.out << '\n';
+    for (const std::string& line : run.capacity->text) context.out << line << '\n';
+  }
+  if (!run.settings.paired) PrintCosts(context.out, run);
+  if (run.paired) context.out << '\n' << run.summary << '\n' << run.headline << '\n';
 }
 
 }  // namespace decree::cli

@@ -49,18 +49,18 @@ TEST(BenchTimelineTest, EachSecondHasItsOwnPercentiles) {
   seconds[0].latency[RequestKind::kRead].Record(1'000'000);
   seconds[1].latency[RequestKind::kRead].Record(64'000'000);
   seconds[1].completed = 7;
-  const json::object told = SecondsJson(seconds);
-  EXPECT_EQ(told.at("ops"), json::array({0, 7}));
-  EXPECT_NEAR(told.at("p99_ms").at(0).to_number<double>(), 1, 0.04);
-  EXPECT_NEAR(told.at("p99_ms").at(1).to_number<double>(), 64, 2.1);
+  const report::EachSecond told = EachSecondOf(seconds);
+  EXPECT_EQ(told.ops, (std::vector<std::uint64_t>{0, 7}));
+  EXPECT_NEAR(told.p99_ms.at(0), 1, 0.04);
+  EXPECT_NEAR(told.p99_ms.at(1), 64, 2.1);
 }
 
 TEST(BenchTimelineTest, AMoveIsToldInSecondsOfTheRun) {
   const admin::Move move{.stage = "done", .created = 11'500, .finished = 12'000};
-  const json::object span = MoveSpanJson(move, 10'000);
-  EXPECT_EQ(span.at("from_s"), 1.5);
-  EXPECT_EQ(span.at("to_s"), 2.0);
-  EXPECT_EQ(span.at("done"), true);
+  const report::MoveSpan span = SpanOf(move, 10'000);
+  EXPECT_EQ(span.from_s, 1.5);
+  EXPECT_EQ(span.to_s, 2.0);
+  EXPECT_EQ(span.done, true);
 }
 
 }  // namespace

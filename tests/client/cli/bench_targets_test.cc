@@ -6,7 +6,6 @@
 
 #include "bench/cluster/rebalance/placement.h"
 #include "bench/cluster/rebalance/recording.h"
-#include "bench/cluster/results/bench_figures.h"
 
 namespace decree::cli {
 namespace {
@@ -25,11 +24,12 @@ void AddSeconds(Recording& run, const std::string& name, int seconds, std::uint6
 // Its manual moves reach every target. The drain follows them.
 Recording RunWithDrain(int seconds, std::uint64_t rate, std::int64_t latency_ms = 1) {
   Recording run;
-  run.report = json::parse(R"({"settings": {"grow": 1}, "history": {"violations": 0},
-    "filling": {"furthest_from_mean": 1.0, "bytes_of_least": 1.1}, "digests": {"unequal": 0}})")
-                   .as_object();
-  for (const int pause : {0, 0, 20})
-    run.moved.push_back({{"phase", "drain"}, {"done", true}, {"switch_pause_ms", pause}});
+  run.report.settings.grow = 1;
+  run.report.history.emplace();
+  run.report.digests.emplace();
+  run.report.filling = {.furthest_from_mean = 1.0, .bytes_of_least = 1.1};
+  for (const double pause : {0, 0, 20})
+    run.moved.push_back({.done = true, .switch_pause_ms = pause, .phase = "drain"});
   AddSeconds(run, "baseline", 2, 100);
   AddSeconds(run, "moves", 2, 500);
   AddSeconds(run, "calm", 2, 900);
@@ -38,41 +38,39 @@ Recording RunWithDrain(int seconds, std::uint64_t rate, std::int64_t latency_ms 
   return run;
 }
 
-TargetNames Missed(const json::array& targets) {
+TargetNames Missed(const std::vector<report::Target>& targets) {
   TargetNames names;
-  for (const json::value& target : targets) {
-    if (target.at("met") == false) names.push_back(Field(target, "target_text"));
+  for (const report::Target& target : targets) {
+    if (target.met == false) names.push_back(target.target_text);
   }
   return names;
 }
-TargetNames Missed(const Recording& run) {
-  return Missed(List(RebalanceReport(run, nullptr), "targets"));
-}
+TargetNames Missed(const Recording& run) { return Missed(RebalanceReport(run).targets); }
 
 TEST(BenchTargetsTest, TheWorstPhaseIsJudgedAgainstTheCalmOnBothSides) {
   EXPECT_EQ(Missed(RunWithDrain(2, 970)), TargetNames());
   EXPECT_EQ(Missed(RunWithDrain(2, 969)), TargetNames{"lowest throughput / calm (drain)"});
   EXPECT_EQ(Missed(RunWithDrain(2, 1000, 2)), TargetNames{"highest p99 / calm (drain)"});
   Recording closed = RunWithDrain(2, 850, 2);
-  closed.report["settings"].as_object()["closed_loop"] = true;
+  closed.report.settings.closed_loop = true;
   EXPECT_EQ(Missed(closed), TargetNames());
-  EXPECT_EQ(RebalanceReport(closed, nullptr).at("headline"),
+  EXPECT_EQ(RebalanceReport(closed).headline,
             "Worst phase: drain, with 0.85 times the calm throughput.");
 }
 
 TEST(BenchTargetsTest, KeepingUpWithAFixedRateIsNotShownAsAMetTarget) {
   const auto target_of = [](std::uint64_t rate, bool closed_loop) {
     Recording run;
-    run.report["settings"] = {{"closed_loop", closed_loop}};
+    run.report.settings.closed_loop = closed_loop;
     AddSeconds(run, "baseline", 2, 1000);
     AddSeconds(run, "drain", 2, rate);
     AddSeconds(run, "after", 2, 1000);
-    return Lookup(RebalanceReport(run, nullptr), "/targets/0");
+    return RebalanceReport(run).targets.at(0);
   };
-  EXPECT_EQ(Field(target_of(1000, false), "met_text"), "not judged at a fixed rate");
-  EXPECT_EQ(At(target_of(1000, false), "met"), nullptr);
-  EXPECT_EQ(Field(target_of(900, false), "met_text"), "no");
-  EXPECT_EQ(Field(target_of(1000, true), "met_text"), "yes");
+  EXPECT_EQ(target_of(1000, false).met_text, "not judged at a fixed rate");
+  EXPECT_EQ(target_of(1000, false).met, std::nullopt);
+  EXPECT_EQ(target_of(900, false).met_text, "no");
+  EXPECT_EQ(target_of(1000, true).met_text, "yes");
 }
 
 TEST(BenchTargetsTest, AStallIsFoundInALongPhaseAndInAShortOne) {
@@ -80,9 +78,9 @@ TEST(BenchTargetsTest, AStallIsFoundInALongPhaseAndInAShortOne) {
     Recording run = RunWithDrain(seconds, 1000);
     run.timeline[6].completed = 640;
     EXPECT_EQ(Missed(run), TargetNames{"worst second / calm (drain)"});
-    EXPECT_EQ(Lookup(RebalanceReport(run, nullptr), "/intervals/3/to_calm/not_judged") ==
-                  "too short to judge",
-              seconds == 1);
+    EXPECT_EQ(
+        RebalanceReport(run).intervals.at(3).to_calm.value().not_judged == "too short to judge",
+        seconds == 1);
   }
 }
 
@@ -93,65 +91,74 @@ TEST(BenchTargetsTest, AStallInCalmTimeDoesNotExcuseASlowDrain) {
     AddSeconds(run, side, 8, 1000, 30);
     AddSeconds(run, side, 2, 10, 1443);
   }
-  const json::value cost = Lookup(RebalanceReport(run, nullptr), "/intervals/1/to_calm");
-  EXPECT_NEAR(Number(cost, "p99"), 310.0 / 30, 0.4);
-  EXPECT_EQ(Number(cost, "throughput"), 0.9);
+  const report::Cost cost = RebalanceReport(run).intervals.at(1).to_calm.value();
+  EXPECT_NEAR(cost.p99.value(), 310.0 / 30, 0.4);
+  EXPECT_EQ(cost.throughput.value(), 0.9);
 }
 
 TEST(BenchTargetsTest, CalmIntervalsThatDisagreeAreTooNoisyToJudge) {
-  const auto report_of = [](std::int64_t drain_ms) -> json::value {
+  const auto report_of = [](std::int64_t drain_ms) {
     Recording run;
     AddSeconds(run, "baseline", 5, 1300, 20);
     AddSeconds(run, "drain", 5, 1100, drain_ms);
     AddSeconds(run, "after", 5, 1000, 60);
-    return RebalanceReport(run, nullptr);
+    return RebalanceReport(run);
   };
-  const json::value report = report_of(40);
-  EXPECT_NE(Field(report, "headline").find("too noisy to judge"), std::string::npos);
-  EXPECT_EQ(Lookup(report, "/targets/0/met_text"), "too noisy to judge");
-  EXPECT_EQ(Lookup(report, "/targets/1/met_text"), "too noisy to judge");
-  EXPECT_EQ(Lookup(report, "/targets/1/met"), nullptr);
-  EXPECT_NEAR(Number(Lookup(report, "/targets/1"), "reached"), 2, 0.1)
+  const auto report = report_of(40);
+  EXPECT_NE(report.headline.find("too noisy to judge"), std::string::npos);
+  EXPECT_EQ(report.targets.at(0).met_text, "too noisy to judge");
+  EXPECT_EQ(report.targets.at(1).met_text, "too noisy to judge");
+  EXPECT_EQ(report.targets.at(1).met, std::nullopt);
+  EXPECT_NEAR(std::get<double>(report.targets.at(1).reached.value()), 2, 0.1)
       << "the lower p99 is the reference";
-  EXPECT_EQ(Lookup(report_of(300), "/targets/1/met_text"), "no") << "missed against either side";
+  EXPECT_EQ(report_of(300).targets.at(1).met_text, "no") << "missed against either side";
 }
 
 TEST(BenchTargetsTest, AFigureThatWasNotMeasuredIsNotMet) {
   Recording run = RunWithDrain(2, 1000);
-  run.report["filling"].as_object()["bytes_of_least"] = nullptr;
-  const json::value report = RebalanceReport(run, nullptr);
-  const auto unmeasured = [](const json::value& target) {
-    return target.at("met_text") == "not measured" && target.at("met").is_null();
+  run.report.filling.bytes_of_least.reset();
+  const auto report = RebalanceReport(run);
+  const auto unmeasured = [](const report::Target& target) {
+    return target.met_text == "not measured" && !target.met.has_value();
   };
-  EXPECT_EQ(std::ranges::count_if(List(report, "targets"), unmeasured), 1);
+  EXPECT_EQ(std::ranges::count_if(report.targets, unmeasured), 1);
 }
 
 TEST(BenchTargetsTest, EachFigureBeyondItsLimitIsMissed) {
-  const auto set = [](const char* part, const char* figure, const json::value& value) {
+  const auto missed_after = [](const auto& change) {
     Recording run = RunWithDrain(2, 1000);
-    run.report[part].as_object()[figure] = value;
+    change(run.report);
     return Missed(run).size();
   };
-  EXPECT_EQ(set("filling", "furthest_from_mean", 1.01), 1u);
-  EXPECT_EQ(set("filling", "bytes_of_least", 1.11), 1u);
-  EXPECT_EQ(set("history", "violations", 1), 1u);
-  EXPECT_EQ(set("digests", "unequal", 1), 1u);
+  EXPECT_EQ(missed_after([](auto& run) { run.filling.furthest_from_mean = 1.01; }), 1u);
+  EXPECT_EQ(missed_after([](auto& run) { run.filling.bytes_of_least = 1.11; }), 1u);
+  EXPECT_EQ(missed_after([](auto& run) { run.history->violations = 1; }), 1u);
+  EXPECT_EQ(missed_after([](auto& run) { run.digests->unequal = 1; }), 1u);
   Recording run = RunWithDrain(2, 1000);
   run.timeline[4].failed = 1;
   EXPECT_EQ(Missed(run).size(), 1u) << "a failure in a calm interval";
-  run.moved[2].as_object()["switch_pause_ms"] = 21;
+  run.moved[2].switch_pause_ms = 21;
   EXPECT_EQ(Missed(run).size(), 2u) << "moves without a pause do not hide the others";
+}
+
+TEST(BenchTargetsTest, ScriptsReadCountsAsIntegersAndPhasesInTheirOrder) {
+  Recording run = RunWithDrain(2, 1000);
+  run.timeline[4].failed = 12;
+  const json::value report = ToJson(RebalanceReport(run));
+  EXPECT_EQ(json::serialize(report.at_pointer("/targets/2/reached")), "12");
+  TargetNames phases;
+  for (const auto& one : report.at("ratios_to_baseline").as_object())
+    phases.emplace_back(one.key());
+  EXPECT_EQ(phases, (TargetNames{"moves", "add_node", "drain", "after"}));
 }
 
 TEST(BenchTargetsTest, ObservedSecondsAreNamedAfterTheirMoves) {
   Recording run;
   AddSeconds(run, "calm", 20, 100);
-  run.events = json::parse(R"([{"at_s": 2, "node": 4, "state": "joined"},
-                               {"at_s": 9, "node": 1, "state": "draining"}])")
-                   .as_array();
+  run.events = {{2, 4, "joined"}, {9, 1, "draining"}};
   for (const double at : {2.2, 5.2, 10.2})
-    run.moved.push_back({{"from", 1}, {"to", 4}, {"from_s", at}, {"to_s", at + 0.5}});
-  run.moved.push_back({{"kind", "split"}, {"from_s", 17.5}, {"to_s", 20}});
+    run.moved.push_back({.from = 1, .to = 4, .from_s = at, .to_s = at + 0.5});
+  run.moved.push_back({.kind = "split", .from_s = 17.5, .to_s = 20});
   LabelObservedPhases(run);
   std::string initials;
   for (const Interval& second : run.timeline) initials += second.name.front();
@@ -159,11 +166,11 @@ TEST(BenchTargetsTest, ObservedSecondsAreNamedAfterTheirMoves) {
 }
 
 TEST(BenchTargetsTest, AMoveIsComparedWithACopyOnly) {
-  json::object report = json::parse(R"({"up_to_catch_up": {"of_copy": 0.6},
-    "verified": {"of_copy": 0.3}})")
-                            .as_object();
+  report::Move report;
+  report.up_to_catch_up.of_copy = 0.6;
+  report.verified.of_copy = 0.3;
   EXPECT_TRUE(Missed(MoveTargets(report)).empty());
-  report["up_to_catch_up"].as_object()["of_copy"] = 0.59;
+  report.up_to_catch_up.of_copy = 0.59;
   EXPECT_FALSE(Missed(MoveTargets(report)).empty());
 }
 

@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include "bench/cluster/rebalance/settling.h"
-#include "bench/cluster/results/bench_figures.h"
 #include "bench/cluster/results/calm.h"
 
 namespace decree::cli {
@@ -12,7 +11,8 @@ namespace {
 // The join begins at second 4, and its seconds have the rates of `during`.
 Recording RunWithJoin(const std::vector<std::uint64_t>& during, std::uint64_t after) {
   Recording run;
-  run.report["settings"] = json::parse(R"({"closed_loop": true, "node_cpu": [1, 1, 2, 6]})");
+  run.report.settings.closed_loop = true;
+  run.report.settings.node_cpu = {1, 1, 2, 6};
   const auto add = [&](const char* name, const std::vector<std::uint64_t>& rates) {
     for (const std::uint64_t rate : rates) {
       const auto at = static_cast<double>(run.timeline.size());
@@ -29,44 +29,44 @@ Recording RunWithJoin(const std::vector<std::uint64_t>& during, std::uint64_t af
 
 TEST(BenchCapacityTest, ALonePeakIsNotTheGain) {
   Recording run = RunWithJoin({800, 2100, 900, 1890, 1910, 2000}, 2000);
-  run.moved = json::parse(R"([{"to_s": 7}, {"to_s": 99}])").as_array();
-  const json::value capacity = CapacityJson(run);
-  EXPECT_EQ(Number(capacity, "ratio"), 2);
-  EXPECT_EQ(Number(capacity, "ideal"), 2.5);
-  EXPECT_EQ(Number(capacity, "gain_90_s"), 4);
-  EXPECT_EQ(Number(capacity, "moves_end_s"), 3);
-  EXPECT_TRUE(At(capacity, "not_judged").is_null());
+  run.moved = {{.to_s = 7}, {.to_s = 99}};
+  const report::Capacity capacity = CapacityOf(run).value();
+  EXPECT_EQ(capacity.ratio, 2);
+  EXPECT_EQ(capacity.ideal, 2.5);
+  EXPECT_EQ(capacity.gain_90_s, 4);
+  EXPECT_EQ(capacity.moves_end_s, 3);
+  EXPECT_FALSE(capacity.not_judged);
 }
 
 TEST(BenchCapacityTest, AGainHasATimeEvenIfNoWholeSecondShowsIt) {
   Recording run = RunWithJoin({1000, 1000}, 1000);
   run.timeline.resize(7);
   run.timeline.back().to_s = 6.5;
-  EXPECT_EQ(Number(CapacityJson(run), "gain_90_s"), 2);
+  EXPECT_EQ(CapacityOf(run).value().gain_90_s, 2);
 }
 
 TEST(BenchCapacityTest, AGainIsNeitherNoiseNorACostOfTheJoin) {
-  const json::value report = RebalanceReport(RunWithJoin({900, 900}, 2000), nullptr);
-  EXPECT_EQ(Lookup(report, "/intervals/1/to_calm/throughput"), 0.9);
-  EXPECT_TRUE(Lookup(report, "/intervals/1/to_calm/noise").is_null());
-  EXPECT_EQ(List(report, "targets").back().at("met_text"), "yes");
+  const auto report = RebalanceReport(RunWithJoin({900, 900}, 2000));
+  EXPECT_EQ(report.intervals.at(1).to_calm.value().throughput, 0.9);
+  EXPECT_FALSE(report.intervals.at(1).to_calm.value().noise);
+  EXPECT_EQ(report.targets.back().met_text, "yes");
 }
 
 TEST(BenchCapacityTest, ALossMissesTheTargetAndHasNoTimeOfGain) {
-  const json::value report = RebalanceReport(RunWithJoin({1000, 1000}, 850), nullptr);
-  EXPECT_TRUE(report.at("capacity").at("gain_90_s").is_null());
-  EXPECT_EQ(List(report, "targets").back().at("met"), false);
+  const auto report = RebalanceReport(RunWithJoin({1000, 1000}, 850));
+  EXPECT_FALSE(report.capacity.value().gain_90_s);
+  EXPECT_EQ(report.targets.back().met, false);
 }
 
 TEST(BenchCapacityTest, AnUnsteadyRunIsTooNoisyAndAnUnfinishedOneHasNoCapacity) {
   Recording run = RunWithJoin({1000}, 2000);
   run.calms.front().steady = false;
-  EXPECT_TRUE(Field(CapacityJson(run), "not_judged").starts_with("too noisy to judge"));
+  EXPECT_TRUE(CapacityOf(run).value().not_judged.value().starts_with("too noisy to judge"));
   run.calms.front().steady = true;
   run.timeline.front().completed = 0;
-  EXPECT_TRUE(Field(CapacityJson(run), "not_judged").starts_with("too noisy to judge"));
+  EXPECT_TRUE(CapacityOf(run).value().not_judged.value().starts_with("too noisy to judge"));
   run.calms.pop_back();
-  EXPECT_TRUE(CapacityJson(run).is_null());
+  EXPECT_FALSE(CapacityOf(run));
 }
 
 TEST(BenchCapacityTest, ASlowRiseIsNotSteady) {

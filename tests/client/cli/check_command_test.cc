@@ -6,7 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "bench/cluster/results/report_fields.h"
 #include "client/cli/context.h"
 #include "tests/client/fake_server.h"
 
@@ -24,7 +23,10 @@ class CheckCommandTest : public ::testing::Test {
   std::vector<std::string> CheckedShards() const {
     const json::value report = json::parse(out_.str());
     std::vector<std::string> shards;
-    for (const json::value& shard : List(report, "shards")) shards.push_back(Field(shard, "shard"));
+    for (const json::value& shard : report.at("shards").as_array()) {
+      const json::value& name = shard.at("shard");
+      shards.push_back(name.is_string() ? name.as_string().c_str() : json::serialize(name));
+    }
     return shards;
   }
 

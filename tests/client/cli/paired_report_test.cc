@@ -6,14 +6,9 @@
 #include <functional>
 
 #include "bench/cluster/load/bench_keys.h"
-#include "bench/cluster/results/bench_figures.h"
 
 namespace decree::cli {
 namespace {
-
-double FigureAt(const json::value& paired, const char* pointer) {
-  return Lookup(paired, pointer).to_number<double>();
-}
 
 // Two saturated cores. Moves take a tenth of them, for 10 MB a second, and double the p99.
 std::vector<PairedWindow> AlternatingWindows(const std::function<double(int)>& speed) {
@@ -26,13 +21,14 @@ std::vector<PairedWindow> AlternatingWindows(const std::function<double(int)>& s
 }
 
 TEST(PairedReportTest, TheDriftOfTheMachineCancels) {
-  const json::value paired =
-      PairedMovesJson(AlternatingWindows([](int i) { return 1 + i / 60.0; }));
-  for (const char* bound : {"/throughput/ratio", "/throughput/low", "/throughput/high"})
-    EXPECT_NEAR(FigureAt(paired, bound), 0.9, 1e-9);
-  EXPECT_NEAR(FigureAt(paired, "/p99/ratio"), 2, 1e-9);
-  EXPECT_NEAR(FigureAt(paired, "/bytes_per_s"), 10e6, 1e-3);
-  EXPECT_NEAR(FigureAt(paired, "/cpu_ns_per_byte/mean"), 20, 1e-6);
+  const report::Paired paired =
+      ComparePairedMoves(AlternatingWindows([](int i) { return 1 + i / 60.0; }));
+  for (const double bound :
+       {paired.throughput.ratio, paired.throughput.low, paired.throughput.high})
+    EXPECT_NEAR(bound, 0.9, 1e-9);
+  EXPECT_NEAR(paired.p99.ratio, 2, 1e-9);
+  EXPECT_NEAR(paired.bytes_per_s, 10e6, 1e-3);
+  EXPECT_NEAR(paired.cpu_ns_per_byte.value().mean, 20, 1e-6);
 }
 
 TEST(PairedReportTest, IntervalsCoverTheCostAlthoughNeighboursShareAWindow) {
@@ -40,12 +36,11 @@ TEST(PairedReportTest, IntervalsCoverTheCostAlthoughNeighboursShareAWindow) {
   int covered = 0;
   for (int run = 0; run < 500; ++run) {
     double drift = 1;
-    const json::value paired = PairedMovesJson(AlternatingWindows([&](int) {
+    const report::Paired paired = ComparePairedMoves(AlternatingWindows([&](int) {
       drift *= 0.95 + 0.1 * DrawShare(random);
       return drift * (0.9 + 0.2 * DrawShare(random));
     }));
-    covered +=
-        FigureAt(paired, "/throughput/low") <= 0.9 && 0.9 <= FigureAt(paired, "/throughput/high");
+    covered += paired.throughput.low <= 0.9 && 0.9 <= paired.throughput.high;
   }
   EXPECT_NEAR(covered / 500.0, 0.95, 0.03);
 }
@@ -54,10 +49,10 @@ TEST(PairedReportTest, WindowsWithoutAnyResponseLeaveTheFiguresFinite) {
   std::vector<PairedWindow> windows = AlternatingWindows([](int) { return 1; });
   windows.resize(7);
   windows[3].ops = windows[3].p99_ms = 0;
-  const json::value paired = PairedMovesJson(windows);
-  EXPECT_LT(FigureAt(paired, "/throughput/ratio"), 0.9);
-  EXPECT_GT(FigureAt(paired, "/p99/ratio"), 2);
-  EXPECT_TRUE(std::isfinite(FigureAt(paired, "/throughput/high")));
+  const report::Paired paired = ComparePairedMoves(windows);
+  EXPECT_LT(paired.throughput.ratio, 0.9);
+  EXPECT_GT(paired.p99.ratio, 2);
+  EXPECT_TRUE(std::isfinite(paired.throughput.high));
 }
 
 TEST(PairedReportTest, AJoinIsComparedWithTheControlAtTheSameTime) {
@@ -70,12 +65,13 @@ TEST(PairedReportTest, AJoinIsComparedWithTheControlAtTheSameTime) {
       growing.push_back({kind, at_s, 1, gain * control.back().ops, 5 / gain, gain < 1 ? 7.0 : 0});
     }
   }
-  const json::object report{{"paired", PairedJoinJson(growing, control)},
-                            {"settings", {{"nodes", 3}, {"grow", 3}}}};
-  EXPECT_NEAR(FigureAt(report, "/paired/throughput/ratio"), 0.8, 1e-9);
-  EXPECT_NEAR(FigureAt(report, "/paired/p99/ratio"), 1.25, 1e-9);
-  EXPECT_NEAR(FigureAt(report, "/paired/bytes_per_s"), 7, 1e-9);
-  EXPECT_EQ(PairedHeadline(report),
+  const report::Paired paired = ComparePairedJoin(growing, control);
+  report::RebalanceSettings settings{{.nodes = 3}};
+  settings.grow = 3;
+  EXPECT_NEAR(paired.throughput.ratio, 0.8, 1e-9);
+  EXPECT_NEAR(paired.p99.ratio, 1.25, 1e-9);
+  EXPECT_NEAR(paired.bytes_per_s, 7, 1e-9);
+  EXPECT_EQ(PairedHeadline(paired, settings),
             "After the join, 6 nodes had 2.00 times the throughput of 3 (95% interval: 1.89 to "
             "2.12).")
       << "equal clusters differ, so the interval has a width even without noise";
@@ -87,7 +83,7 @@ TEST(PairedReportTest, MovedBytesAreSpreadOverTheWindowsWithMoves) {
     const auto at_s = static_cast<double>(i);
     run.timeline.push_back({.from_s = at_s, .to_s = at_s + 1, .completed = 10 + i});
   }
-  run.moved.push_back({{"from_s", 0.99}, {"to_s", 4.0}, {"bytes_done", 300}});
+  run.moved.push_back({.from_s = 0.99, .to_s = 4.0, .bytes_done = 300});
   const std::vector<PairedWindow> windows =
       WindowsOf(run, {{"calm", 0, 7}, {"moves", 1, 8}, {"moves", 3, 11}, {"moves", 4, 12}});
   ASSERT_EQ(windows.size(), 3U);

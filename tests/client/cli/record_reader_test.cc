@@ -234,6 +234,7 @@ TEST(RecordReaderTest, ACsvExportMayBeSavedAgainWithTabs) {
 
 TEST(RecordReaderTest, AQuotedKeyMayStartWithAByteOrderMark) {
   ExpectPairs("key,value,expires_at,enc\na,1,,\n\"\uFEFFz\",2,,\n", {{"a", "1"}, {"\uFEFFz", "2"}});
+  EXPECT_EQ(ToLine(RecordFormat::kCsv, {"\uFEFFz", "2"}), "\"\uFEFFz\",2,,");
 }
 
 TEST(RecordReaderTest, ABadLineSpoilsOnlyItself) {
