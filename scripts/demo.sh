@@ -34,7 +34,7 @@ phase $total "packages" "1 min the first time"
 scripts/install-deps.sh --demo
 phase_done
 
-phase $total "release build" "5-10 min on 2 cores the first time"
+phase $total "release build" "9 min on 2 cores the first time"
 configure_and_build release build -DDECREE_TESTS=OFF -DDECREE_BENCH=OFF decree_installable
 phase_done
 

@@ -146,7 +146,7 @@ case $mode in
       step "40 fresh simulator seeds" "40 s" run_seeds 40 --summary
     fi
     # The tests with real processes mostly wait, so they get a job of their own.
-    step "tests" "4-8 min" run_tests build 15 -j "$(($(nproc) + 1))" "$@"
+    step "tests" "14 min" run_tests build 15 -j "$(($(nproc) + 1))" "$@"
     ;;
   selected)
     packages --quick

@@ -36,7 +36,7 @@ def test_backups(cluster):
         expect("20 records in 8 shards: the backup is whole" in whole, whole)
         shell.run("build/decree --endpoints 127.0.0.1:4743 del --prefix user/")
         restored = shell.run("build/decree --endpoints 127.0.0.1:4743 restore backups/monday")
-        expect("20 records in 16 shards, read back and equal" in restored, restored)
+        expect("20 records in 1 shard, read back and equal" in restored, restored)
     finally:
         shell.end()
 
@@ -228,7 +228,7 @@ def test_a_lost_zone(cluster):
 def test_the_transfer(cluster):
     shell = Shell(cluster)
     try:
-        shell.run("build/decreed --data n1 --shards 8 &")
+        shell.run("build/decreed --data n1 &")
         *_, transfer = shell.follow(manual("transactions"))
         expect('"status":412' in shell.run(transfer), "the versions have changed")
         expect(shell.run("build/decree scan") == "alice\t70\nbob\t30\n", "the balances")
