@@ -7,6 +7,7 @@ const filter = find('#log-filter');
 const allStages = find('#log-stages');
 const MIDDLE_STAGE = /^move_(add_learner|snapshot|catch_up|verify|seal|activate|publish|clean_up)$/;
 let decrees = [];
+let nodes = [];
 
 // The reason of the decree that ends verification is the digest on which the replicas agreed.
 function reasonOf(decree) {
@@ -26,8 +27,11 @@ const textOf = (decree) => [
   reasonOf(decree), displayText(decree, 'outcome')].join(' ').toLowerCase();
 
 // A number must match as a whole: "shard 1" is not shard 17. One node proposes nearly every decree,
-// so the proposer counts only for "by node 1".
-export function matches(decree, wanted) {
+// so the proposer counts only for "by node 1". A node has no ID before it joins, so its join names
+// only its address.
+export function matches(decree, wanted, known = []) {
+  const isJoiner = ({id, rpc}) => wanted === `node ${id}` && rpc === decree.reason;
+  if (decree.kind === 'node_join' && known.some(isJoiner)) return true;
   if (wanted === `by node ${decree.proposer}`) return true;
   const literal = wanted.replace(/[^\w\s]/g, '\\$&');
   const before = /^\d/.test(wanted) ? '(?<!\\d)' : '';
@@ -53,7 +57,7 @@ function create(decree) {
 
 function paint() {
   const wanted = filter.value.trim().toLowerCase();
-  const found = decrees.filter((decree) => (!wanted || matches(decree, wanted)) &&
+  const found = decrees.filter((decree) => (!wanted || matches(decree, wanted, nodes)) &&
     (allStages.checked || !MIDDLE_STAGE.test(decree.kind)));
   const shown = found.slice(-SHOWN).reverse();
   list(find('#log ol'), shown, (decree) => decree, create, () => {});
@@ -65,6 +69,7 @@ filter.addEventListener('input', paint);
 allStages.addEventListener('change', paint);
 
 export function showDecrees(facts) {
+  nodes = facts.nodes ?? [];
   if (facts.decrees === decrees) return;
   decrees = facts.decrees;
   paint();

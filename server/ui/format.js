@@ -46,7 +46,16 @@ export function moment(milliseconds) {
 }
 
 export const capitalized = (text) => text.charAt(0).toUpperCase() + text.slice(1);
-export const sentence = (text) => `${capitalized(text)}.`;
+
+// The server's advice names commands and options. These have a counterpart on the page.
+const PAGE_ADVICE = [
+  ['run `decree move resume --all`', 'Resume all, in the overview, continues them'],
+  ['`decree node list`', 'the table of nodes'],
+  ['`decree plan --explain`', 'Plan'],
+  ['; to go ahead, pass --force, or "safe":false', ''],
+];
+export const sentence = (text) =>
+  `${capitalized(PAGE_ADVICE.reduce((all, [from, to]) => all.replace(from, to), text))}.`;
 
 export const plural = (number, one, many = `${one}s`) =>
   `${count(number)} ${number === 1 ? one : many}`;

@@ -8,7 +8,7 @@ import {explainKeyError, listKeys} from './key_store.js';
 const PAGE_KEYS = 100;
 const PREVIEW_BYTES = 100;
 const [form, rows, more] = [find('#key-search'), find('#key-list'), find('#keys-more')];
-let search = null;  // {prefix, cursor}
+let search = null;  // {prefix, cursor, metOutage}
 
 const previewOf = (value) =>
   toEscaped(truncated(value, PREVIEW_BYTES)) + (value.length > PREVIEW_BYTES ? '…' : '');
@@ -54,6 +54,7 @@ function refreshRow(record) {
 
 async function loadPage() {
   const current = search;
+  current.metOutage = false;
   show(more, false);
   say(find('#keys-status'), 'Searching…');
   try {
@@ -71,10 +72,16 @@ async function loadPage() {
     show(form, true);
   } catch (error) {
     if (current !== search) return;
+    current.metOutage = !(error instanceof SyntaxError || error.status < 500);
     say(find('#keys-status'), `Cannot list keys: ${explainKeyError(error)}.`);
     show(more, current.cursor !== '');
     show(form, error.code !== 'no_such_route');
   }
+}
+
+// Runs after each round of the feed, so the list appears as soon as an outage ends.
+export function retryKeys({trouble, cluster}) {
+  if (search?.metOutage && !trouble && !cluster?.shards_unavailable) loadPage();
 }
 
 export function openKeys() {

@@ -5,9 +5,10 @@ import {capitalized, moment} from './format.js';
 import {answers} from './model.js';
 import {showDecrees} from './decrees.js';
 import {hasUnsavedEdit, mayDiscardEdit} from './key_editor.js';
-import {openKeys} from './keys.js';
+import {openKeys, retryKeys} from './keys.js';
 import {showMatrix} from './matrix.js';
 import {showMoves} from './moves.js';
+import {wasRemovedHere} from './node_actions.js';
 import {sampleNodes} from './node_metrics.js';
 import {addressOf, isDirect, showNodes} from './nodes.js';
 import {showPlan} from './plan.js';
@@ -31,6 +32,7 @@ const PANELS = [
   ['overview', showNodes, ['cluster', 'nodes', 'shards']],
   ['overview', showTraffic, ['cluster', 'nodes', 'moves']],
   ['plan', showPlan, ['cluster']],
+  ['keys', retryKeys, []],
   ['log', showDecrees, ['decrees']],
   ['settings', loadMissingSettings, []],
 ];
@@ -65,11 +67,16 @@ function showTrouble(facts) {
   mark(find('#pulse'), 'data-state', state);
   mark(find('#main'), 'data-state', denial ?? (trouble ? 'old' : null));
   show(find('#limited'), denial === 'limited' && view !== 'keys');
-  const told = `${state} ${trouble?.detail ?? ''}`;
+  const isRemoved = wasRemovedHere(metrics?.node);
+  const told = `${state} ${isRemoved} ${trouble?.detail ?? ''}`;
   if (line.dataset.told === told) return;
   line.dataset.told = told;
   show(line, Boolean(trouble) && !denial);
   if (line.hidden) return line.replaceChildren();
+  if (isRemoved) {
+    return line.replaceChildren(`This page came from ${asked}, which is removed. Continue at ` +
+                                'another node.', ...otherNodes(facts));
+  }
   const what = trouble.lost ? `${capitalized(asked)} is not responding.` :
     `Cluster status is unavailable: ${trouble.detail}.`;
   const since = asOf ? ` Showing data from ${moment(asOf)}.` : '';

@@ -7,6 +7,10 @@ import {act, asked, attempt, tell} from './notices.js';
 
 const MAINTENANCE_MINUTES = {usual: 10, most: 24 * 60};
 
+const removed = new Set();
+// A removed node stops, so it cannot report its own removal.
+export const wasRemovedHere = (id) => removed.has(id);
+
 const pathOf = (node, verb) => `v1/admin/nodes/${node.id}:${verb}`;
 const sentences = (...parts) => parts.filter(Boolean).map((part) => ` ${sentence(part)}`).join('');
 
@@ -62,8 +66,9 @@ async function remove(button, node) {
   const question = `Remove node ${node.id} from the cluster? This cannot be undone. It can join ` +
     'again only as a new node, with empty directories.';
   if (!await asked(question, `Remove node ${node.id}`)) return;
-  await act(button, `Failed to remove node ${node.id}`, `Node ${node.id} is removed.`, 'POST',
-            pathOf(node, 'remove'));
+  const answer = await act(button, `Failed to remove node ${node.id}`,
+                           `Node ${node.id} is removed.`, 'POST', pathOf(node, 'remove'));
+  if (answer) removed.add(node.id);
 }
 
 const isInService = (node) => !node.maintained_until && !isLeaving(node);

@@ -1,7 +1,8 @@
 // The cluster settings as a form. Only the fields that the user changed are sent.
-import {explain, readOnce} from './api.js';
+import {administer, explain, readOnce} from './api.js';
 import {find, make, say, show} from './dom.js';
-import {act, asked, tell} from './notices.js';
+import {sentence} from './format.js';
+import {asked, attempt, tell} from './notices.js';
 
 const DESCRIPTIONS = {
   rebalance: 'Move replicas automatically to even out disks and load',
@@ -62,18 +63,39 @@ const editedSettings = () => [...form.querySelectorAll('input')]
 
 export const hasUnsavedSettings = () => editedSettings().length > 0;
 
+const lossesSurvived = (replicas) => Math.floor((replicas - 1) / 2);
+
+function mayReduce(from, to) {
+  const [before, after] = [from, to].map(lossesSurvived);
+  const warning = after === before ? '' :
+    ` Warning: the number of lost nodes that a shard survives falls from ${before} to ${after}.`;
+  return asked(`Reduce replicas from ${from} to ${to}? The surplus replicas will be deleted.` +
+               warning, 'Reduce replicas');
+}
+
+// The server refuses a risky reduction. Only a risk that the user has seen is forced.
+async function save(changes) {
+  const patch = (body) => administer('PATCH', 'v1/admin/settings', body);
+  try {
+    return await patch(changes);
+  } catch (error) {
+    if (error.status !== 409 || !error.message.includes('"safe":false')) throw error;
+    const agreed = await asked(sentence(`warning: ${error.message}`), 'Reduce anyway');
+    return agreed ? patch({...changes, safe: false}) : null;
+  }
+}
+
 form.addEventListener('submit', async (event) => {
   event.preventDefault();
   if (!hasUnsavedSettings()) return tell('No setting was changed.');
   const changes = Object.fromEntries(editedSettings());
-  if (changes.replicas < settings.replicas) {
-    const question = `Reduce replicas from ${settings.replicas} to ${changes.replicas}? ` +
-      'The surplus replicas will be deleted.';
-    if (!await asked(question, 'Reduce replicas')) return;
-  }
-  const saved = await act(find('#settings-save'), 'Failed to save the settings', 'Settings saved.',
-                          'PATCH', 'v1/admin/settings', changes);
-  if (saved) fill(saved);
+  const {replicas} = changes;
+  if (replicas < settings.replicas && !await mayReduce(settings.replicas, replicas)) return;
+  const saved = await attempt(find('#settings-save'), 'Failed to save the settings',
+                              () => save(changes));
+  if (!saved) return;
+  tell('Settings saved.');
+  fill(saved);
 });
 
 // Runs after each round of the feed, so the form appears as soon as an outage ends.

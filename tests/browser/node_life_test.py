@@ -43,6 +43,41 @@ def check_a_join(dashboard, cluster):
     return node
 
 
+def check_the_log_has_the_join(dashboard):
+    dashboard.view("log")
+    dashboard.fill("#log-filter", "node 4")
+    dashboard.wait_text("#log ol", "node join")
+    expect(dashboard.text("#log ol").count("node join") == 1, dashboard.text("#log ol"))
+    dashboard.view("overview")
+
+
+def check_fewer_replicas(dashboard, node):
+    """Both risks are stated, and only a yes to each changes the setting."""
+    dashboard.view("settings")
+    dashboard.wait_text("#settings-fields", "Replicas per shard")
+    dashboard.fill("#settings [name=replicas]", "2")
+    for button, replicas in (("#question-no", 3), ("#question-yes", 2)):
+        dashboard.click("#settings-save")
+        dashboard.answer("that a shard survives falls from 1 to 0")
+        dashboard.answer("the loss of a zone would stop its shards.", button)
+        dashboard.wait_idle("#settings-save")
+        settings = node.get_json("/v1/admin/settings", PATIENCE_S)
+        expect(settings["replicas"] == replicas, f"after {button}: {settings}")
+
+
+def check_removing_the_serving_node(dashboard, cluster):
+    node = cluster.join("--zone", "eu-central-1a")
+    dashboard.open(node.http)
+    press(dashboard, node, "Drain")
+    dashboard.answer(f"Drain node {node.id}?")
+    wait_state(dashboard, node, "drained", ["Undrain", "Remove"])
+    press(dashboard, node, "Remove")
+    dashboard.answer(f"Remove node {node.id} from the cluster?")
+    dashboard.wait_text("#trouble", f"node {node.id}, which is removed")
+    dashboard.click(f"#trouble a[href*=':{cluster.nodes[0].http}']")
+    dashboard.wait_text("#place", "via node 1")
+
+
 def check_a_phone(dashboard, node):
     """Names and columns are whole, and a tap shows a shard."""
     for size in (SCREEN, PHONE):
@@ -131,6 +166,12 @@ def check_a_lost_quorum(dashboard, cluster):
     dashboard.wait_text("#warnings", "Node 6 is dead")
     expect("Repair starts" not in dashboard.text("#warnings"), dashboard.text("#warnings"))
     dashboard.photograph("lost-quorum")
+    dashboard.view("keys")
+    dashboard.wait_text("#keys-status", "Cannot list keys")
+    for node in doomed:
+        node.spawn()
+    dashboard.wait_text("#keys-status", "No keys found")
+    cluster.wait_healthy(5 * PATIENCE_S)
 
 
 def run(cluster, photographs):
@@ -142,11 +183,14 @@ def run(cluster, photographs):
         dashboard = Dashboard(page, photographs)
         dashboard.open(first.http)
         node = check_a_join(dashboard, cluster)
+        check_the_log_has_the_join(dashboard)
         check_a_phone(dashboard, node)
         check_a_risk_is_stated(dashboard, cluster)
         check_maintenance(dashboard, cluster, node)
         check_drain_and_removal(dashboard, cluster, node)
         check_a_lost_quorum(dashboard, cluster)
+        check_removing_the_serving_node(dashboard, cluster)
+        check_fewer_replicas(dashboard, first)
         dashboard.expect_no_script_errors()
 
 

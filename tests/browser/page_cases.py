@@ -65,6 +65,10 @@ CASES = [
     ("warnings", "[{kind:'move_stalled',move:5}, {kind:'replicas_differ'}, {kind:'shard_limit'}]"
      ".map((alarm) => m.alarmText({shard:0,move:null,reason:'why',...alarm}))",
      ["Shard 0, move 5: why.", "Shard 0: why.", "Why."]),
+    ("format", "['all moves are paused; run `decree move resume --all`',"
+     " '2 shards lack replicas; see `decree node list`'].map(m.sentence)",
+     ["All moves are paused; Resume all, in the overview, continues them.",
+      "2 shards lack replicas; see the table of nodes."]),
     ("decrees", _filter("node 2", "node 1", "by node 1", "node 2"), [False, True, True]),
     ("decrees", _filter("node 12 (a.b) to node 1", "node 1", "2", "(a.b", "a.."),
      [True, False, True, False]),
