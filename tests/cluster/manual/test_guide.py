@@ -177,7 +177,7 @@ def test_three_machines_that_start_together(cluster):
 def test_commands_within_sentences(cluster):
     shell = Shell(cluster)
     try:
-        shell.run("build/decreed --data n1 --shards 8 &")
+        shell.run("build/decreed --data n1 &")
         commands = [command for page in PAGES for command in commands_within(_text(page))]
         expect(len(commands) > 15, f"{commands}")
         for command in sorted(set(commands)):
@@ -236,19 +236,29 @@ def test_the_transfer(cluster):
         shell.end()
 
 
+def test_examples_of_the_command_line(cluster):
+    """On a new store, as a reader of that page alone has it."""
+    shell = Shell(cluster)
+    try:
+        shell.run("build/decreed --data n1 &")
+        shell.follow(manual("cli"))
+    finally:
+        shell.end()
+
+
 def test_examples_of_the_reference_pages(cluster):
     [settings] = re.findall(r"(?ms)^```toml\n(.*?)^```", _text("configuration"))
     with open(cluster.path("decreed.toml"), "w", encoding="utf-8") as file:
         file.write(settings)
     shell = Shell(cluster)
     try:
-        shell.run("build/decreed --data n1 --shards 8 &")
+        shell.run("build/decreed --data n1 &")
         outputs = {}
         for heading in re.findall(r"(?m)^## .*\n", _text("http-api")):
             # Administration needs four nodes, and has its own test.
             if heading != "## Administration\n" and commands_of(manual("http-api"), heading):
                 outputs.update(shell.follow(manual("http-api"), heading))
-        for page in ("errors", "cli", "configuration", "monitoring"):
+        for page in ("errors", "configuration", "monitoring"):
             outputs.update(shell.follow(manual(page)))
         for command, wanted in (("prefix=user/", '"key":"user/1","value":"Ada"'),
                                 ("/v1/batch", '"created":true'),
